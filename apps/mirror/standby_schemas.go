@@ -42,7 +42,9 @@ func (l *link) isRegistryEmpty(ctx context.Context, img *image.Image) (bool, err
 	hasSchema := false
 	q := logscan.Request{Topic: at.topic, Spans: []logscan.Span{{End: ends[at]}}, SkipDeleted: true}
 	err = logscan.Read(ctx, reader, q, func(r *kgo.Record) error {
-		hasSchema = hasSchema || r.Value != nil && bytes.Contains(r.Key, []byte(`"keytype":"SCHEMA"`))
+		if r.Value != nil && bytes.Contains(r.Key, []byte(`"keytype":"SCHEMA"`)) {
+			hasSchema = true
+		}
 		return nil
 	})
 	return err == nil && !hasSchema, err

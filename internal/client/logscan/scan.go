@@ -114,7 +114,8 @@ func (r *reader) advance(ctx context.Context, partition int32, offset int64) ([]
 
 func isLasting(err error) bool {
 	code, isAnswer := errors.AsType[*kerr.Error](err)
-	return isAnswer && !code.Retriable || fault.Incurable(err) || fault.IsOneOf(err, polling.ErrDamaged, errReplaced)
+	isRefusal := isAnswer && !code.Retriable
+	return isRefusal || fault.Incurable(err) || fault.IsOneOf(err, polling.ErrDamaged, errReplaced)
 }
 
 // fetchOnce returns records and the next offset to fetch. A lack of progress is an error.

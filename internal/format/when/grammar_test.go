@@ -21,8 +21,8 @@ func TestAllReadersShareTheGrammar(t *testing.T) {
 			setting, isSetting := ParseMillis(text)
 			var flag time.Duration
 			err := Flag(&flag, 0).Set(text)
-			if ok := want >= 0; isHeader != ok || isSetting != ok || (err == nil) != ok ||
-				ok && (header != want || setting != want || flag.Milliseconds() != want) {
+			ok, differs := want >= 0, header != want || setting != want || flag.Milliseconds() != want
+			if isHeader != ok || isSetting != ok || (err == nil) != ok || (ok && differs) {
 				t.Errorf("%q is the header %d, the setting %d and the flag %v, want %d ms",
 					text, header, setting, flag, want)
 			}
