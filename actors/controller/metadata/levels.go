@@ -19,7 +19,8 @@ func (t *task) raiseLevel() {
 		}
 	}
 	if level > t.image().RecordedLevel() {
-		t.apply(append(t.recordsOfLevel(level), &message.FeatureRecord{Name: message.LevelFeature, Level: int16(level)})...)
+		rise := &message.FeatureRecord{Name: message.LevelFeature, Level: int16(level)}
+		t.apply(append(t.recordsOfLevel(level), rise)...)
 	}
 }
 

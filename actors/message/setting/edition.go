@@ -88,9 +88,11 @@ var groupEditions = []Setting{
 	{Name: delayUnreadable, Type: String, Default: "refuse", Valid: []string{"refuse", "ignore"}, TroupeOnly: true,
 		Doc: "With refuse, a record whose delay cannot be read becomes a dead letter or waits. " +
 			"With ignore, the default of edition 0.4, the header counts as absent."},
-	{Name: headerFormats, Type: String, Default: "all", Valid: []string{"all", "basic"}, TroupeOnly: true,
+	{Name: headerFormats, Type: String, Default: "printed", Valid: []string{"basic", "printed", "all"},
+		TroupeOnly: true,
 		Doc: "Formats of the headers for priority, delay and TTL. " +
-			"With basic, the default of edition 0.4, only whole numbers and RFC 3339 are read."},
+			"With basic, the default of edition 0.4, only whole numbers and RFC 3339 are read. " +
+			"printed adds what Python, JavaScript, Java and Go print, and all adds durations such as 1d."},
 	{Name: priorityOutside, Type: String, Default: "clamp", Valid: []string{"clamp", "ignore"}, TroupeOnly: true,
 		Doc: "With clamp, a priority outside of 0 to 31 counts as the nearest of the two. " +
 			"With ignore, the default of edition 0.4, the header counts as absent."},

@@ -51,8 +51,8 @@ type ShareIndex struct {
 	IgnoresBadDelays bool
 	// IgnoresBadPriorities: a priority outside of the range counts as absent.
 	IgnoresBadPriorities bool
-	// BasicFormats: headers have only whole numbers and RFC 3339.
-	BasicFormats bool
+	// Formats is the value of share.header.formats.
+	Formats string
 	// HasDeadLetters: records whose time cannot be read need not be held.
 	HasDeadLetters bool
 }
@@ -114,7 +114,7 @@ func ShareFrom(own map[string]string, l Layers, level int) Share {
 			ShortensDelays:       text(delayTooLong) == "shorten",
 			IgnoresBadDelays:     text(delayUnreadable) == "ignore",
 			IgnoresBadPriorities: text(priorityOutside) == "ignore",
-			BasicFormats:         text(headerFormats) == "basic",
+			Formats:              text(headerFormats),
 		},
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 func TestEachEditionReadsHeadersAsItsRelease(t *testing.T) {
 	const delays, ttl, priority = "share.delay.max.ms=5000", "share.record.ttl.ms=9000", "share.priority.enable=true"
-	const formats, unreadable = "share.header.formats=all", "share.delay.unreadable=refuse"
+	const formats, unreadable = "share.header.formats=printed", "share.delay.unreadable=refuse"
 	ignored := Marks{Priority: 4, Malformed: 1}
 	held := Marks{Priority: 4, Malformed: 1, Due: farthest, Fault: UnreadableTime}
 	due := func(millis int64) Marks { return Marks{Priority: 4, Due: epoch + millis} }
@@ -27,6 +27,8 @@ func TestEachEditionReadsHeadersAsItsRelease(t *testing.T) {
 		{delays, "deliver-at", "2027-01-15T08:00:01Z", due(1000), due(1000), ""},
 		{delays, "delay-ms", "None", ignored, held, unreadable},
 		{delays, "deliver-at", "null", ignored, held, unreadable},
+		{delays, "delay-ms", "1d", ignored, held, formats + " " + unreadable},
+		{"share.delay.max.ms=-1 share.header.formats=all", "delay-ms", "1d", due(86_400_000), due(86_400_000), ""},
 		{delays, "delay-ms", "PT1S", ignored, due(1000), formats},
 		{delays, "deliver-at", "1800000001", unmarked, due(1000), formats},
 		{delays, "delay-ms", "6000", due(5000), Marks{Priority: 4, Due: epoch + 6000, Fault: DistantTime},

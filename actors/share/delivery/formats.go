@@ -15,23 +15,29 @@ type formats struct {
 	time               func(string) (int64, when.Reading)
 }
 
+// basicFormats must read exactly what release 0.4.0 reads, and printedFormats what 0.5.0 reads.
 var (
-	allFormats = formats{number: when.Number, delay: when.Duration, ttl: parseTTL, time: when.Time}
-	// basicFormats must read exactly what release 0.4.0 reads.
-	basicFormats = formats{number: parseWhole, delay: parseMillis, ttl: parseMillis, time: parseBasicTime}
+	basicFormats   = formats{number: parseWhole, delay: parseMillis, ttl: parseMillis, time: parseBasicTime}
+	printedFormats = formatsWith(when.PrintedDuration)
+	allFormats     = formatsWith(when.Duration)
 )
 
 func formatsOf(rules *setting.ShareIndex) *formats {
-	if rules.BasicFormats {
+	switch rules.Formats {
+	case "basic":
 		return &basicFormats
+	case "all":
+		return &allFormats
 	}
-	return &allFormats
+	return &printedFormats
 }
 
-// parseTTL refuses negative values, which often mean "no limit".
-func parseTTL(text string) (int64, bool) {
-	n, ok := when.Duration(text)
-	return n, ok && n >= 0
+func formatsWith(duration func(string) (int64, bool)) formats {
+	ttl := func(text string) (int64, bool) {
+		n, ok := duration(text)
+		return n, ok && n >= 0 // a negative TTL often means "no limit"
+	}
+	return formats{number: when.Number, delay: duration, ttl: ttl, time: when.Time}
 }
 
 // basicText removes blanks and the quotes of JSON. It is empty for a text that is too long.
