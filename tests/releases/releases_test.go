@@ -40,7 +40,7 @@ type release struct {
 	level int
 }
 
-var releases = []release{{"bc3b64f", 1}, {"2bc27bd", 2}, {"35025f38", 3}, {"073f6910", 4}}
+var releases = []release{{"bc3b64f", 1}, {"2bc27bd", 2}, {"35025f38", 3}, {"073f6910", 4}, {"795a08f9", 5}}
 
 // withFixture runs check on an unpacked fixture of each release from a level on. With -record,
 // write first fills an empty directory for the release that is being recorded.

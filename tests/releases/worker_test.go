@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -75,4 +76,14 @@ func (w *worker) checkRunning(t *testing.T, names ...string) {
 			return strings.TrimPrefix(status.State+" "+status.Trace, "RUNNING ")
 		})
 	}
+}
+
+// continueOnCopy keeps a broker's further writes out of its fixture. Sinks then lose their next
+// checkpoints, so that only their targets have the true offsets.
+func continueOnCopy(t *testing.T, b *broker.Broker) {
+	stop(t, b)
+	fixture := b.Data
+	b.Data = t.TempDir()
+	must(t, os.CopyFS(b.Data, os.DirFS(fixture)))
+	b.Start()
 }
