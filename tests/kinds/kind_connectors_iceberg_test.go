@@ -28,7 +28,7 @@ func init() {
 			"needs [the command in its error](connect-failover.md#if-a-sink-fails). " + newWorkerNote,
 		build: func(s *site) workload {
 			return &icebergSink{
-				connectorWorker: connectorWorker{site: s, name: lakeTopic, ledger: s.newLedger(), isNew: true}}
+				connectorWorker: connectorWorker{site: s, name: lakeTopic, ledger: s.newLedger(), sinceLevel: 5}}
 		}})
 }
 

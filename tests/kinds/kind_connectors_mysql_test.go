@@ -26,7 +26,7 @@ func init() {
 		setUp: func(t *testing.T) { server = servers.StartMySQL(t, "--performance-schema=OFF") },
 		build: func(s *site) workload {
 			return &mysqlCapture{server: server, number: databases.Add(1),
-				connectorWorker: connectorWorker{site: s, name: capturedTopic, ledger: s.newLedger(), isNew: true}}
+				connectorWorker: connectorWorker{site: s, name: capturedTopic, ledger: s.newLedger(), sinceLevel: 5}}
 		}})
 }
 

@@ -38,7 +38,7 @@ func init() {
 			}})
 }
 
-const newWorkerNote = "The worker always runs this release, since 0.4.0 lacks the connector."
+const newWorkerNote = "The worker never runs 0.4.0, which lacks the connector."
 
 var connectorReady = regexp.MustCompile(`ready url=(\S+) `)
 
@@ -50,8 +50,8 @@ type connectorWorker struct {
 	name, file string
 	process    *exec.Cmd
 	rest       *client.Client
-	// isNew is set for a connector that the last release lacks.
-	isNew bool
+	// sinceLevel is the feature level of the first release with the connector, if some lack it.
+	sinceLevel int
 }
 
 // createConnector leaves the worker running.
@@ -89,7 +89,7 @@ func (w *connectorWorker) start(ctx context.Context) error {
 	defer log.Close()
 	process := broker.Command(w.site.t, "connect", "worker", "--group", w.name, "--listen", "127.0.0.1:0",
 		"--allow-dir", filepath.Dir(w.file), "-b", w.site.properties)
-	if !w.isNew {
+	if w.site.featureLevel() >= w.sinceLevel {
 		process.Path = w.site.program()
 	}
 	process.Stdout = log

@@ -12,11 +12,20 @@ import (
 	"github.com/troupe-broker/troupe/tests/broker"
 )
 
-const (
-	lastReleaseCommit = "073f6910"
-	lastReleaseLevel  = 4
-	newestLevel       = 5
-)
+const newestLevel = 6
+
+// release is an earlier version from which clusters are upgraded.
+type release struct {
+	commit string
+	level  int
+	build  func() ([]byte, error)
+}
+
+var lastRelease, olderRelease = newRelease("795a08f9", 5), newRelease("073f6910", 4)
+
+func newRelease(commit string, level int) *release {
+	return &release{commit, level, sync.OnceValues(exec.Command("../releases/build", commit).Output)}
+}
 
 func thisProgram(t *testing.T) string {
 	path, err := broker.Executable()
@@ -24,14 +33,12 @@ func thisProgram(t *testing.T) string {
 	return path
 }
 
-var buildLastRelease = sync.OnceValues(exec.Command("../releases/build", lastReleaseCommit).Output)
-
-func lastRelease(t *testing.T) string {
-	dir, err := buildLastRelease()
+func (r *release) program(t *testing.T) string {
+	dir, err := r.build()
 	if err != nil {
-		t.Fatalf("tests/releases/build %s, which needs the whole git history: %v", lastReleaseCommit, err)
+		t.Fatalf("tests/releases/build %s, which needs the whole git history: %v", r.commit, err)
 	}
-	return filepath.Join(strings.TrimSpace(string(dir)), lastReleaseCommit)
+	return filepath.Join(strings.TrimSpace(string(dir)), r.commit)
 }
 
 // rollTo replaces the program of the nodes under load, and then that of the workers.
@@ -43,17 +50,17 @@ func (r *run) rollTo(v version) {
 	r.startClients()
 }
 
-// leaveLastRelease upgrades a cluster that runs the last release, and holds its level.
-func (r *run) leaveLastRelease() {
+// leaveRelease upgrades a cluster that runs a release, and holds its level.
+func (r *run) leaveRelease() {
 	if r.primary.program != thisProgram(r.t) {
-		r.rollTo(version{program: thisProgram(r.t), hold: lastReleaseLevel})
+		r.rollTo(version{program: thisProgram(r.t), hold: r.from.level})
 		r.verify("at the held level")
 	}
 }
 
 // upgrade only raises the level if earlier operations have needed this program already.
 func (r *run) upgrade() {
-	r.leaveLastRelease()
+	r.leaveRelease()
 	r.primary.troupe("cluster", "upgrade")
 	r.primary.hold = 0
 	r.letWork()
@@ -63,6 +70,6 @@ func (r *run) upgrade() {
 }
 
 func (r *run) rollBack() {
-	r.leaveLastRelease()
-	r.rollTo(version{program: lastRelease(r.t)})
+	r.leaveRelease()
+	r.rollTo(version{program: r.from.program(r.t)})
 }

@@ -10,9 +10,10 @@ type operation struct {
 	steps string
 	// perform begins and ends with running workloads and a healthy cluster of three nodes.
 	perform func(*run)
-	// needsOldLevel is set if the cluster must have the feature level of the last release. After an
-	// operation with raisesLevel, it no longer has.
-	needsOldLevel, raisesLevel bool
+	// from is the release whose feature level the cluster must have, or nil.
+	from *release
+	// raisesLevel is set if the cluster has the newest level afterwards.
+	raisesLevel bool
 }
 
 var allOperations = []operation{
@@ -40,8 +41,12 @@ var allOperations = []operation{
 	{name: "pause", perform: disaster{hasPauses: true}.perform,
 		steps: "The same runbook without the distance. The link stalls once, and the failback waits until " +
 			"retention has deleted the old primary's short-lived records."},
-	{name: "upgrade", perform: (*run).upgrade, needsOldLevel: true, raisesLevel: true,
-		steps: "A [rolling upgrade](upgrade.md#rolling-upgrade) from 0.4.0, which then raises the feature level."},
-	{name: "rollback", perform: (*run).rollBack, needsOldLevel: true,
-		steps: "An upgrade with a held level, and a [rollback](upgrade.md#roll-back) of nodes and workers to 0.4.0."},
+	{name: "upgrade", perform: (*run).upgrade, from: lastRelease, raisesLevel: true,
+		steps: "A [rolling upgrade](upgrade.md#rolling-upgrade) from 0.5.0, which then raises the feature level."},
+	{name: "rollback", perform: (*run).rollBack, from: lastRelease,
+		steps: "An upgrade with a held level, and a [rollback](upgrade.md#roll-back) of nodes and workers to 0.5.0."},
+	{name: "upgrade-0.4", perform: (*run).upgrade, from: olderRelease, raisesLevel: true,
+		steps: "The same upgrade straight from 0.4.0."},
+	{name: "rollback-0.4", perform: (*run).rollBack, from: olderRelease,
+		steps: "The same rollback for a cluster of 0.4.0."},
 }

@@ -22,6 +22,8 @@ type run struct {
 	runners []*runner
 	// primary is the cluster of the site.
 	primary *cluster
+	// from is the release at whose level the cluster began, or nil.
+	from *release
 }
 
 func newRun(t *testing.T, seed uint64, kinds []kind) *run {
@@ -45,8 +47,8 @@ func (r *run) perform(sequence ...operation) {
 	}()
 	r.setUp(sequence)
 	for _, op := range sequence {
-		if !op.needsOldLevel {
-			r.leaveLastRelease()
+		if op.from == nil {
+			r.leaveRelease()
 		}
 		op.perform(r)
 		r.verify("after " + op.name)
@@ -54,15 +56,16 @@ func (r *run) perform(sequence ...operation) {
 	isComplete = true
 }
 
-// setUp holds the level of the last release if an operation needs that.
+// setUp holds the level of a release if an operation needs that.
 func (r *run) setUp(sequence []operation) {
 	v := version{program: thisProgram(r.t)}
 	r.site.level = newestLevel
-	if i := slices.IndexFunc(sequence, func(op operation) bool { return op.needsOldLevel }); i >= 0 {
-		r.site.level = lastReleaseLevel
-		v.hold = lastReleaseLevel
+	if i := slices.IndexFunc(sequence, func(op operation) bool { return op.from != nil }); i >= 0 {
+		r.from = sequence[i].from
+		r.site.level = r.from.level
+		v.hold = r.from.level
 		if i == 0 {
-			v = version{program: lastRelease(r.t)}
+			v = version{program: r.from.program(r.t)}
 		}
 	}
 	r.moveTo(startCluster(r.t, v))

@@ -80,8 +80,10 @@ func drawSequence(seed uint64, from []operation) (sequence []operation) {
 	for len(sequence) < 3 && len(from) > 0 {
 		op := from[chance.IntN(len(from))]
 		sequence = append(sequence, op)
-		if op.raisesLevel {
-			from = slices.DeleteFunc(slices.Clone(from), func(op operation) bool { return op.needsOldLevel })
+		if op.from != nil {
+			from = slices.DeleteFunc(slices.Clone(from), func(next operation) bool {
+				return next.from != nil && (op.raisesLevel || next.from != op.from)
+			})
 		}
 	}
 	return sequence

@@ -106,7 +106,7 @@ func TestChartRendersWithOldDefaults(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	must(t, os.CopyFS(dir, os.DirFS(chart)))
-	replaceFile(t, dir+"/values.yaml", read(t, releasedChart(t)+"/values.yaml"))
+	replaceFile(t, dir+"/values.yaml", read(t, releasedChart(t, release040)+"/values.yaml"))
 	hashes := regexp.MustCompile(`release[:=]\w+`)
 	for _, more := range []string{"replicas=3", "apply.topics[0].name=a,prometheusRule.enabled=true,dashboard.enabled=true"} {
 		old := render(t, dir, values("everything"), "--set", more)

@@ -61,8 +61,8 @@ func (p *pod) inContainer(spec containerSpec, args ...string) *exec.Cmd {
 		must(p.t, os.MkdirAll(e.root+m.MountPath, 0o755))
 		mounts += fmt.Sprintf("mount --bind -o %s '%s' '%s'\n", map[bool]string{true: "ro", false: "rw"}[m.ReadOnly], p.directory(m.Name), e.root+m.MountPath)
 	}
-	if strings.HasSuffix(spec.Image, ":"+releasedCommit) {
-		mounts += fmt.Sprintf("mount --bind '%s/%s' '%[1]s/usr/bin/troupe'\n", e.root, releasedCommit)
+	if tag := spec.Image[strings.LastIndex(spec.Image, ":")+1:]; tag == release040 || tag == release050 {
+		mounts += fmt.Sprintf("mount --bind '%s/%s' '%[1]s/usr/bin/troupe'\n", e.root, tag)
 	}
 	env, own := p.expand(p.kubelet.apiServer, spec)
 	if args == nil {

@@ -31,11 +31,12 @@ const (
 	second  = "2bc27bd"
 	third   = "35025f38"
 	fourth  = "073f6910"
+	fifth   = "795a08f9"
 	current = ""
 )
 
 // newest is the feature level of this program.
-const newest = 5
+const newest = 6
 
 // patience bounds each wait for a state. It is no promised limit.
 const patience = time.Minute
@@ -81,7 +82,9 @@ func place(t *testing.T, release, rack string) broker.Place {
 
 func newClusterAt(t *testing.T, secured bool, places []broker.Place) *cluster {
 	settings := []string{"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3"}
-	lacksQueues := func(p broker.Place) bool { return p.Program != "" && p.Program != program(t, fourth) }
+	lacksQueues := func(p broker.Place) bool {
+		return slices.Contains([]string{first, second, third}, filepath.Base(p.Program))
+	}
 	if !slices.ContainsFunc(places, lacksQueues) {
 		settings = append(settings, "share.coordinator.state.topic.num.partitions=3")
 	}

@@ -18,13 +18,19 @@ import (
 	"github.com/troupe-broker/troupe/tests/wait"
 )
 
-// The tests in this file run the commands of the fourth release against nodes of this program. They
-// hold Troupe's own requests, whose two sides could otherwise change together.
+// The tests in this file run the commands of releases against nodes of this program. They hold
+// Troupe's own requests, whose two sides could otherwise change together.
+
+func withReleasedCommands(t *testing.T, test func(t *testing.T, release string)) {
+	for _, release := range []string{fourth, fifth} {
+		t.Run(release, func(t *testing.T) { test(t, release) })
+	}
+}
 
 // newNodeWithOldCommands starts a node of this program, which gets the release's commands.
-func newNodeWithOldCommands(t *testing.T, secured bool) *cluster {
+func newNodeWithOldCommands(t *testing.T, release string, secured bool) *cluster {
 	c := newCluster(t, secured, current)
-	c.commands = fourth
+	c.commands = release
 	return c
 }
 
@@ -79,8 +85,10 @@ func (c *cluster) awaitFinding(kind string) {
 	c.awaitOutput("doctor --json", `(?s)"kind": "`+kind+`".*"not_checked": \[\]`)
 }
 
-func TestReleasedCommandsReadVitals(t *testing.T) {
-	c := newNodeWithOldCommands(t, true)
+func TestReleasedCommandsReadVitals(t *testing.T) { withReleasedCommands(t, readVitals) }
+
+func readVitals(t *testing.T, release string) {
+	c := newNodeWithOldCommands(t, release, true)
 	c.fillOrders()
 	c.awaitLevels(1, newest, newest)
 	c.awaitOutput("cluster status", "under-replicated 0  without a leader 0")
@@ -91,8 +99,10 @@ func TestReleasedCommandsReadVitals(t *testing.T) {
 	c.checkLogs()
 }
 
-func TestReleasedCommandsBackUpAndRestore(t *testing.T) {
-	c, store := newNodeWithOldCommands(t, true), t.TempDir()
+func TestReleasedCommandsBackUpAndRestore(t *testing.T) { withReleasedCommands(t, backUpAndRestore) }
+
+func backUpAndRestore(t *testing.T, release string) {
+	c, store := newNodeWithOldCommands(t, release, true), t.TempDir()
 	c.succeeds(1, "user add anna")
 	c.succeeds(1, "acl allow anna write topic orders")
 	c.succeeds(1, "topic create stream --config nats.subjects=stream.>")
@@ -103,7 +113,7 @@ func TestReleasedCommandsBackUpAndRestore(t *testing.T) {
 	c.fillOrders()
 	c.succeeds(1, "backup create "+store)
 
-	restored := newNodeWithOldCommands(t, true)
+	restored := newNodeWithOldCommands(t, release, true)
 	restored.succeeds(1, "restore --dry-run "+store)
 	restored.succeeds(1, "restore "+store)
 	restored.checkOrders()
@@ -122,10 +132,14 @@ func TestReleasedCommandsBackUpAndRestore(t *testing.T) {
 // TestReleasedCommandsFailOverAndBack follows docs/disaster-recovery.md. With a standby of the
 // release, each program also copies from the other.
 func TestReleasedCommandsFailOverAndBack(t *testing.T) {
-	for _, standby := range []string{current, fourth} {
+	withReleasedCommands(t, failOverToEachStandby)
+}
+
+func failOverToEachStandby(t *testing.T, release string) {
+	for _, standby := range []string{current, release} {
 		t.Run(cmp.Or(standby, "current"), func(t *testing.T) {
-			east, west := newNodeWithOldCommands(t, false), newCluster(t, false, standby)
-			west.commands = fourth
+			east, west := newNodeWithOldCommands(t, release, false), newCluster(t, false, standby)
+			west.commands = release
 			failOverAndBack(east, west)
 		})
 	}
