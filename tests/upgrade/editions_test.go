@@ -16,9 +16,6 @@ import (
 	"github.com/troupe-broker/troupe/tests/wait"
 )
 
-// releaseOf05 is the release that defines edition 0.5.
-const releaseOf05 = "795a08f9"
-
 // The unfinished jobs of [cluster.fillEditions] in each edition, by group.
 var (
 	jobsOf04 = map[string]string{"workers": "none:ready iso:ready long:ready ttl:ready",
@@ -110,7 +107,7 @@ func TestQueuesKeepEdition04(t *testing.T) {
 func TestQueuesKeepEdition05(t *testing.T) {
 	c := startRelease(t, fourth)
 	c.fillEditions()
-	for _, step := range [][2]string{{releaseOf05, ""}, {current, "5"}, {releaseOf05, "5"}, {current, ""}} {
+	for _, step := range [][2]string{{fifth, ""}, {current, "5"}, {fifth, "5"}, {current, ""}} {
 		c.moveTo(step[0], step[1])
 		c.awaitWaitingJobs(jobsOf05)
 	}
@@ -118,7 +115,7 @@ func TestQueuesKeepEdition05(t *testing.T) {
 }
 
 func TestMirroredQueuesKeepTheirEdition(t *testing.T) {
-	for release, edition := range map[string]string{fourth: "0.4", releaseOf05: "0.5"} {
+	for release, edition := range map[string]string{fourth: "0.4", fifth: "0.5"} {
 		t.Run(edition, func(t *testing.T) {
 			source, standby := startRelease(t, release), startRelease(t, current)
 			source.fillEditions()
@@ -175,10 +172,10 @@ func TestSinksKeepEdition04(t *testing.T) {
 }
 
 func TestSinksKeepEdition05(t *testing.T) {
-	c := startRelease(t, releaseOf05)
+	c := startRelease(t, fifth)
 	writes := newStockSink(c)
 	writes(rowsOf05)
-	for _, step := range [][2]string{{current, "5"}, {releaseOf05, "5"}, {current, ""}} {
+	for _, step := range [][2]string{{current, "5"}, {fifth, "5"}, {current, ""}} {
 		c.moveTo(step[0], step[1])
 		writes(rowsOf05)
 	}
