@@ -67,8 +67,8 @@ func takeWarehouse(t *testing.T) {
 	t.Cleanup(func() { os.RemoveAll(warehouse) })
 }
 
-// produceForTables gives numbers to both sinks. It also replaces the row "latest" of the upserts, and
-// deletes a row of the previous call.
+// produceForTables gives numbers to both sinks. It also replaces the row "latest" of the upserts,
+// and deletes a row of the previous call.
 func produceForTables(t *testing.T, b *broker.Broker, from, to int) {
 	producer := b.NewClient(t)
 	row := func(topic, key, n string) *kgo.Record {

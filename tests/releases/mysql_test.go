@@ -57,7 +57,7 @@ func TestMySQLOffsets(t *testing.T) {
 	withFixture(t, "mysql", 5, write, func(t *testing.T, _ release, dir string) {
 		db := startMySQL(t)
 		db.load(t, dir)
-		// Only the stored definition has the columns of row 3, and only the stored mask covers "pan".
+		// Only the stored definition has the columns of row 3, and the stored mask covers "pan".
 		db.session.Run("INSERT INTO orders VALUES (3, 'c', 'secret')", "ALTER TABLE orders DROP COLUMN note",
 			"INSERT INTO orders VALUES (4, 'secret')")
 		b := startBroker(t, thisProgram, filepath.Join(dir, "data"))

@@ -97,7 +97,7 @@ func fillQueues(t *testing.T, b *broker.Broker) {
 		troupe(t, b, "config set group "+group, settings...)
 		troupe(t, b, "queue reset "+group+" --topic jobs --to start")
 	}
-	troupe(t, b, "config set group retries share.delay.max.ms=0") // 0.5.0 obeys delays unless it is set
+	troupe(t, b, "config set group retries share.delay.max.ms=0") // or 0.5.0 obeys delays
 	produce(t, c(t), job("a", "delayed", "troupe-deliver-at=2110-01-01T00:00:00Z"), job("a", "blocked"),
 		job("b", "expired", "troupe-ttl-ms=1"), job("c", "accepted", "troupe-priority=malformed"),
 		job("d", "rejected"), job("e", "exhausted"), job("f", "released"), job("g", "ready"))
