@@ -58,8 +58,10 @@ func (s *frameSite) things(r *web.Request) (*web.Page, error) {
 			web.Notice{Tone: web.Warning, Title: "Look", Text: browser.Hostile, Commands: []string{"troupe doctor"}},
 			web.Row{graph, web.Facts{Title: "Facts", Items: []web.Fact{{Label: "Since", Value: web.Time(graph.Times[0])}}}},
 			web.NewTable(r, "things", names,
-				web.Column[string]{Title: "Name", Cell: func(name string) web.Cell { return web.Name(name, web.URL("")) }},
-				web.Column[string]{Title: "Size", Numeric: true, Cell: func(name string) web.Cell {
+				web.Column[string]{Name: "Name", Cell: func(name string) web.Cell {
+					return web.Name(name, web.URL(""))
+				}},
+				web.Column[string]{Name: "Size", Numeric: true, Cell: func(name string) web.Cell {
 					return web.Count(math.MaxInt64-len(name)).WithBar(float64(len(name)), 20)
 				}}),
 		}}, nil

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -49,15 +50,22 @@ func entityText(e security.Entity) string {
 	return text.List(parts)
 }
 
+// limitColumns has the web.Column.Name of each kind of limit.
+var limitColumns = map[string]string{"produce": "Produce", "consume": "Consume", "cpu": "Processor",
+	"mutations": "Partition changes", "connections": "Connections"}
+
 // quotasTable has a column for each kind of limit that a quota has.
 func quotasTable(r *web.Request, quotas []security.Quota, mayChange bool) *web.Table {
 	type column = web.Column[security.Quota]
-	columns := []column{{Title: "For", Cell: func(q security.Quota) web.Cell { return web.Name(entityText(q.Entity), "") }}}
+	columns := []column{{Name: "For", Cell: func(q security.Quota) web.Cell {
+		return web.Name(entityText(q.Entity), "")
+	}}}
 	for _, l := range security.Limits {
 		if !slices.ContainsFunc(quotas, func(q security.Quota) bool { return q.Limits[l.Key] != 0 }) {
 			continue
 		}
-		columns = append(columns, column{Title: l.Title, Numeric: true, Cell: func(q security.Quota) web.Cell {
+		name := cmp.Or(limitColumns[l.Name], l.Name)
+		columns = append(columns, column{Name: name, Label: l.Title, Numeric: true, Cell: func(q security.Quota) web.Cell {
 			if value, set := q.Limits[l.Key]; set {
 				return web.Measure(value, l.Format(value))
 			}

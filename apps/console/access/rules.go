@@ -117,21 +117,21 @@ func rulesTable(r *web.Request, rules []security.Rule, mayRemove bool) *web.Tabl
 	})
 	type column = web.Column[security.Rule]
 	columns := []column{
-		{Title: "User", Cell: func(a security.Rule) web.Cell {
+		{Name: "User", Cell: func(a security.Rule) web.Cell {
 			name, isUser := strings.CutPrefix(a.Principal, "User:")
 			if !isUser || r.HTTP.Method == http.MethodPost { // a new rule's user may have no page yet
 				return web.Name(name, "")
 			}
 			return web.Name(name, userURL(name))
 		}},
-		{Title: "Access", Searched: true, Cell: func(a security.Rule) web.Cell {
+		{Name: "Access", Searched: true, Cell: func(a security.Rule) web.Cell {
 			w, tone := security.WordsOf(a), web.Good
 			if a.Permission == kmsg.ACLPermissionTypeDeny {
 				tone = web.Bad
 			}
 			return web.Badge(w.Permission+" "+w.Operation, tone)
 		}},
-		{Title: "On", Searched: true, Cell: func(a security.Rule) web.Cell {
+		{Name: "On", Searched: true, Cell: func(a security.Rule) web.Cell {
 			if a.Host == "*" {
 				return web.Text(resourceText(a))
 			}
@@ -210,14 +210,14 @@ func rightsPage(r *web.Request) (*web.Page, error) {
 func answersTable(r *web.Request, answers []security.Answer) *web.Table {
 	type column = web.Column[security.Answer]
 	return web.NewTable(r, "operations", answers,
-		column{Title: "Operation", Cell: func(a security.Answer) web.Cell { return web.Name(a.Operation, "") }},
-		column{Title: "Answer", Searched: true, Cell: func(a security.Answer) web.Cell {
+		column{Name: "Operation", Cell: func(a security.Answer) web.Cell { return web.Name(a.Operation, "") }},
+		column{Name: "Answer", Searched: true, Cell: func(a security.Answer) web.Cell {
 			if a.Allowed {
 				return web.Badge("allowed", web.Good)
 			}
 			return web.Badge("refused", web.Neutral)
 		}},
-		column{Title: "Reason", Cell: func(a security.Answer) web.Cell { return web.Text(a.Reason) }})
+		column{Name: "Reason", Cell: func(a security.Answer) web.Cell { return web.Text(a.Reason) }})
 }
 
 // ruleCommand returns a command of "troupe acl" with the flags for a target.

@@ -102,12 +102,14 @@ func usersPage(r *web.Request) (*web.Page, error) {
 	rows := slices.SortedFunc(maps.Values(d.accounts), func(a, b *account) int { return cmp.Compare(a.Name, b.Name) })
 	type column = web.Column[*account]
 	table := web.NewTable(r, "users", rows,
-		column{Title: "User", Cell: func(a *account) web.Cell {
+		column{Name: "User", Cell: func(a *account) web.Cell {
 			return web.Cells(append([]web.Cell{web.Name(a.Name, userURL(a.Name))}, a.badges()...)...)
 		}},
-		column{Title: "Login", Minor: true, Cell: (*account).login},
-		column{Title: "ACLs", Numeric: true, Cell: func(a *account) web.Cell { return web.Count(len(a.rules)) }},
-		column{Title: "About", Minor: true, Searched: true, Cell: func(a *account) web.Cell { return resourcesOf(a.rules) }})
+		column{Name: "Login", Minor: true, Cell: (*account).login},
+		column{Name: "ACLs", Numeric: true, Cell: func(a *account) web.Cell { return web.Count(len(a.rules)) }},
+		column{Name: "About", Minor: true, Searched: true, Cell: func(a *account) web.Cell {
+			return resourcesOf(a.rules)
+		}})
 	table.Empty = "No user has a password in the cluster yet."
 	page.Add(table)
 	return page, nil
@@ -167,8 +169,10 @@ func ownRights(r *web.Request) web.Block {
 	topics := slices.DeleteFunc(slices.Clone(answer.Topics), func(t topic) bool { return t.Topic == nil })
 	slices.SortFunc(topics, func(a, b topic) int { return cmp.Compare(*a.Topic, *b.Topic) })
 	table := web.NewTable(r, "topics", topics,
-		web.Column[topic]{Title: "Topic", Cell: func(t topic) web.Cell { return web.Name(*t.Topic, web.TopicURL(*t.Topic)) }},
-		web.Column[topic]{Title: "You may", Searched: true, Cell: func(t topic) web.Cell {
+		web.Column[topic]{Name: "Topic", Cell: func(t topic) web.Cell {
+			return web.Name(*t.Topic, web.TopicURL(*t.Topic))
+		}},
+		web.Column[topic]{Name: "You may", Searched: true, Cell: func(t topic) web.Cell {
 			return web.Text(strings.Join(security.OperationWords(t.AuthorizedOperations), ", "))
 		}})
 	table.Empty = "You have no permission on any topic."

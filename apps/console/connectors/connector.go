@@ -118,24 +118,30 @@ func topicsCell(ctx context.Context, r *web.Request, name string) web.Cell {
 func taskTable(r *web.Request, tasks []client.TaskStatus) *web.Table {
 	type column = web.Column[client.TaskStatus]
 	columns := []column{
-		{Title: "Task", Cell: func(t client.TaskStatus) web.Cell { return web.ID(t.ID) }},
-		{Title: "State", Searched: true, Cell: func(t client.TaskStatus) web.Cell {
+		{Name: "Task", Cell: func(t client.TaskStatus) web.Cell { return web.ID(t.ID) }},
+		{Name: "State", Searched: true, Cell: func(t client.TaskStatus) web.Cell {
 			if t.IsFinished && t.State == running {
 				return web.Badge("Finished", web.Good)
 			}
 			return stateBadge(t.State)
 		}},
-		{Title: "Worker", Minor: true, Searched: true, Cell: func(t client.TaskStatus) web.Cell { return web.Name(t.Worker, "") }},
+		{Name: "Worker", Minor: true, Searched: true, Cell: func(t client.TaskStatus) web.Cell {
+			return web.Name(t.Worker, "")
+		}},
 	}
 	// Java's worker counts nothing.
 	if slices.ContainsFunc(tasks, func(t client.TaskStatus) bool { return t.Records+t.Skipped+t.Failures > 0 || len(t.Details) > 0 }) {
 		columns = append(columns,
-			column{Title: "Records", Numeric: true, Cell: func(t client.TaskStatus) web.Cell { return web.Count(t.Records) }},
-			column{Title: "Skipped", Numeric: true, Minor: true, Cell: func(t client.TaskStatus) web.Cell { return web.Count(t.Skipped) }},
-			column{Title: "Failures", Numeric: true, Minor: true, Cell: func(t client.TaskStatus) web.Cell {
+			column{Name: "Records", Numeric: true, Cell: func(t client.TaskStatus) web.Cell {
+				return web.Count(t.Records)
+			}},
+			column{Name: "Skipped", Numeric: true, Minor: true, Cell: func(t client.TaskStatus) web.Cell {
+				return web.Count(t.Skipped)
+			}},
+			column{Name: "Failures", Numeric: true, Minor: true, Cell: func(t client.TaskStatus) web.Cell {
 				return web.Count(t.Failures)
 			}},
-			column{Title: "Details", Minor: true, Cell: detailsCell})
+			column{Name: "Details", Minor: true, Cell: detailsCell})
 	}
 	return web.NewTable(r, "tasks", tasks, columns...).Titled("Tasks")
 }
@@ -150,7 +156,9 @@ func detailsCell(t client.TaskStatus) web.Cell {
 
 func settingsTable(r *web.Request, settings map[string]string) *web.Table {
 	return web.NewTable(r, "settings", slices.Sorted(maps.Keys(settings)),
-		web.Column[string]{Title: "Setting", Cell: func(name string) web.Cell { return web.Name(name, "") }},
-		web.Column[string]{Title: "Value", Searched: true, Cell: func(name string) web.Cell { return web.Name(clip(settings[name]), "") }},
+		web.Column[string]{Name: "Setting", Cell: func(name string) web.Cell { return web.Name(name, "") }},
+		web.Column[string]{Name: "Value", Searched: true, Cell: func(name string) web.Cell {
+			return web.Name(clip(settings[name]), "")
+		}},
 	).Titled("Settings")
 }

@@ -187,7 +187,7 @@ func differenceTable(r *web.Request, before stored, after draft) *web.Table {
 		return had == has && old == now
 	})
 	column := func(title string, settings map[string]string) web.Column[string] {
-		return web.Column[string]{Title: title, Cell: func(name string) web.Cell {
+		return web.Column[string]{Name: title, Cell: func(name string) web.Cell {
 			if value, has := settings[name]; has {
 				return web.Text(value)
 			}
@@ -195,6 +195,6 @@ func differenceTable(r *web.Request, before stored, after draft) *web.Table {
 		}}
 	}
 	return web.NewTable(r, "changes", slices.Sorted(maps.Keys(changed)),
-		web.Column[string]{Title: "Setting", Cell: func(name string) web.Cell { return web.Name(name, "") }},
+		web.Column[string]{Name: "Setting", Cell: func(name string) web.Cell { return web.Name(name, "") }},
 		column("Before", before.shown), column("After", after.shown)).Titled("Changes")
 }

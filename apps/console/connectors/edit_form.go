@@ -85,8 +85,10 @@ func definitionTable(r *web.Request, definitions []client.Definition) *web.Table
 	rank := func(d client.Definition) int { return slices.Index([]string{"LOW", "MEDIUM", "HIGH"}, d.Importance) }
 	sorted := slices.SortedStableFunc(slices.Values(definitions), func(a, b client.Definition) int { return rank(b) - rank(a) })
 	table := web.NewTable(r, "definitions", sorted,
-		column{Title: "Setting", Cell: func(d client.Definition) web.Cell { return web.Name(d.Name, "").WithNote(d.Documentation) }},
-		column{Title: "Default", Cell: func(d client.Definition) web.Cell {
+		column{Name: "Setting", Cell: func(d client.Definition) web.Cell {
+			return web.Name(d.Name, "").WithNote(d.Documentation)
+		}},
+		column{Name: "Default", Cell: func(d client.Definition) web.Cell {
 			switch {
 			case d.IsRequired:
 				return web.Badge("required", web.Info)

@@ -30,14 +30,18 @@ func listPage(ctx context.Context, r *web.Request, mayChange bool) (*web.Page, e
 	}
 	type column = web.Column[client.Connector]
 	table := web.NewTable(r, "connectors", all,
-		column{Title: "Connector", Cell: func(c client.Connector) web.Cell { return web.Name(c.Status.Name, connectorURL(c.Status.Name)) }},
-		column{Title: "State", Searched: true, Cell: func(c client.Connector) web.Cell { return stateBadge(stateOf(c.Status)) }},
-		column{Title: "Type", Minor: true, Searched: true, Cell: typeCell},
-		column{Title: "Tasks running", Numeric: true, Minor: true, Cell: func(c client.Connector) web.Cell {
+		column{Name: "Connector", Cell: func(c client.Connector) web.Cell {
+			return web.Name(c.Status.Name, connectorURL(c.Status.Name))
+		}},
+		column{Name: "State", Searched: true, Cell: func(c client.Connector) web.Cell {
+			return stateBadge(stateOf(c.Status))
+		}},
+		column{Name: "Type", Minor: true, Searched: true, Cell: typeCell},
+		column{Name: "Tasks running", Numeric: true, Minor: true, Cell: func(c client.Connector) web.Cell {
 			return web.Text(tasksText(c.Status)).SortedAs(int64(len(c.Status.Tasks)))
 		}},
-		column{Title: "Lag", Numeric: true, Cell: func(c client.Connector) web.Cell { return lagCell(c.Status) }},
-		column{Title: "Last error", Minor: true, Searched: true, Cell: lastError},
+		column{Name: "Lag", Numeric: true, Cell: func(c client.Connector) web.Cell { return lagCell(c.Status) }},
+		column{Name: "Last error", Minor: true, Searched: true, Cell: lastError},
 	)
 	table.Empty = "There are no connectors."
 	var actions []web.Link

@@ -12,16 +12,16 @@ func progressTable(r *web.Request, tables tablestatus.Tables) *web.Table {
 	type row = tablestatus.Table
 	type column = web.Column[row]
 	return web.NewTable(r, "tables", tables.Sorted(),
-		column{Title: "Table", Searched: true, Cell: func(t row) web.Cell { return web.Name(t.Name, "") }},
-		column{Title: "Last commit", Cell: func(t row) web.Cell {
+		column{Name: "Table", Searched: true, Cell: func(t row) web.Cell { return web.Name(t.Name, "") }},
+		column{Name: "Last commit", Cell: func(t row) web.Cell {
 			if t.Committed.IsZero() {
 				return web.None()
 			}
 			return web.Time(t.Committed)
 		}},
-		column{Title: "Waiting records", Numeric: true, Minor: true,
+		column{Name: "Waiting records", Numeric: true, Minor: true,
 			Cell: func(t row) web.Cell { return web.Count(t.Waiting) }},
-		column{Title: "Behind", Numeric: true,
+		column{Name: "Behind", Numeric: true,
 			Cell: func(t row) web.Cell { return web.Duration(t.Behind(time.Now())) }},
 	).Titled("Tables")
 }

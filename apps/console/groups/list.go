@@ -24,14 +24,18 @@ func listPage(r *web.Request) (*web.Page, error) {
 	}
 	trends, _ := loadTrends() // without them the list has no trend
 	table := web.NewTable(r, "groups", s.Groups, []web.Column[*admin.Group]{
-		{Title: "Name", Cell: func(g *admin.Group) web.Cell { return web.Name(g.Name, web.GroupURL(g.Name)) }},
-		{Title: "State", Searched: true, Cell: lag.State},
-		{Title: "Protocol", Minor: true, Cell: func(g *admin.Group) web.Cell { return web.Muted(protocol(g)) }},
-		{Title: "Members", Numeric: true, Minor: true, Cell: lag.Members},
-		{Title: "Topics", Searched: true, Minor: true, Cell: func(g *admin.Group) web.Cell { return topicsCell(g.Topics()) }},
-		{Title: "Lag", Numeric: true, Cell: lag.Records},
-		{Title: "Time lag", Numeric: true, Minor: true, Cell: lag.Age},
-		{Title: "Trend", Numeric: true, Minor: true, Cell: func(g *admin.Group) web.Cell { return lag.Trend(trends, g) }},
+		{Name: "Name", Cell: func(g *admin.Group) web.Cell { return web.Name(g.Name, web.GroupURL(g.Name)) }},
+		{Name: "State", Searched: true, Cell: lag.State},
+		{Name: "Protocol", Minor: true, Cell: func(g *admin.Group) web.Cell { return web.Muted(protocol(g)) }},
+		{Name: "Members", Numeric: true, Minor: true, Cell: lag.Members},
+		{Name: "Topics", Searched: true, Minor: true, Cell: func(g *admin.Group) web.Cell {
+			return topicsCell(g.Topics())
+		}},
+		{Name: "Lag", Numeric: true, Cell: lag.Records},
+		{Name: "Time lag", Numeric: true, Minor: true, Cell: lag.Age},
+		{Name: "Trend", Numeric: true, Minor: true, Cell: func(g *admin.Group) web.Cell {
+			return lag.Trend(trends, g)
+		}},
 	}...)
 	table.Empty = "There are no groups yet, or none that you may see. A group appears when a consumer joins it."
 	table.IsPartial = lag.MissingGroups(s) != nil

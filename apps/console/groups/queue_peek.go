@@ -112,20 +112,22 @@ func (q queue) peekTable(r *web.Request, records []admin.QueuedRecord) *web.Tabl
 		}
 	}
 	table := web.NewTable(r, "records", records, []web.Column[admin.QueuedRecord]{
-		{Title: "Record", Cell: func(r admin.QueuedRecord) web.Cell {
+		{Name: "Record", Cell: func(r admin.QueuedRecord) web.Cell {
 			return web.Name(r.ID().String(), web.RecordURL(r.Topic, r.Partition, r.Offset)).SortedAs(r.Offset)
 		}},
-		{Title: "State", Cell: stateCell},
-		{Title: "Priority", Numeric: true, Minor: true, Cell: number(func(r admin.QueuedRecord) int { return r.Priority })},
-		{Title: "Deliveries", Numeric: true, Minor: true, Cell: number(func(r admin.QueuedRecord) int { return r.Deliveries })},
-		{Title: "Until", Minor: true, Cell: func(r admin.QueuedRecord) web.Cell {
+		{Name: "State", Cell: stateCell},
+		{Name: "Priority", Numeric: true, Minor: true,
+			Cell: number(func(r admin.QueuedRecord) int { return r.Priority })},
+		{Name: "Deliveries", Numeric: true, Minor: true,
+			Cell: number(func(r admin.QueuedRecord) int { return r.Deliveries })},
+		{Name: "Until", Minor: true, Cell: func(r admin.QueuedRecord) web.Cell {
 			if r.Until.IsZero() {
 				return web.None()
 			}
 			return web.Time(r.Until)
 		}},
-		{Title: "Key", Searched: true, Minor: true, Cell: content(func(r *kgo.Record) []byte { return r.Key })},
-		{Title: "Value", Searched: true, Minor: true, Cell: content(func(r *kgo.Record) []byte { return r.Value })},
+		{Name: "Key", Searched: true, Minor: true, Cell: content(func(r *kgo.Record) []byte { return r.Key })},
+		{Name: "Value", Searched: true, Minor: true, Cell: content(func(r *kgo.Record) []byte { return r.Value })},
 		{Cell: q.jobButtons},
 	}...)
 	table.Lead = "The first unfinished records of each partition, " + text.Count(peekRecords) + " at most. " +

@@ -19,6 +19,7 @@ import (
 // queueState is a state of unfinished records, as the pages show it.
 type queueState struct {
 	state        admin.RecordState
+	column       string // a web.Column.Name
 	label, means string
 	tone         web.Tone
 	count        func(*admin.RecordCounts) int64
@@ -26,16 +27,20 @@ type queueState struct {
 
 // queueStates add up to the lag.
 var queueStates = []queueState{
-	{admin.RecordInFlight, "In flight", "at a member", web.Good, func(n *admin.RecordCounts) int64 { return n.InFlight }},
-	{admin.RecordReady, "Ready", "wait for a member", web.Info, func(n *admin.RecordCounts) int64 { return n.Ready }},
-	{admin.RecordBlocked, "Blocked", "wait for their key", web.Warning, func(n *admin.RecordCounts) int64 { return n.Blocked }},
-	{admin.RecordDelayed, "Delayed", "wait for their time", web.Neutral, func(n *admin.RecordCounts) int64 { return n.Delayed }},
+	{admin.RecordInFlight, "In flight", "In flight", "at a member", web.Good,
+		func(n *admin.RecordCounts) int64 { return n.InFlight }},
+	{admin.RecordReady, "Ready", "Ready", "wait for a member", web.Info,
+		func(n *admin.RecordCounts) int64 { return n.Ready }},
+	{admin.RecordBlocked, "Blocked", "Blocked", "wait for their key", web.Warning,
+		func(n *admin.RecordCounts) int64 { return n.Blocked }},
+	{admin.RecordDelayed, "Delayed", "Delayed", "wait for their time", web.Neutral,
+		func(n *admin.RecordCounts) int64 { return n.Delayed }},
 }
 
 // countColumns returns those of a table whose rows have counts. Kafka reports only the lag.
 func countColumns[T any](rows []T, counts func(T) (c admin.QueueCounts, isPartial bool)) []web.Column[T] {
-	column := func(title string, isMinor bool, cell func(*admin.RecordCounts) web.Cell) web.Column[T] {
-		return web.Column[T]{Title: title, Numeric: true, Minor: isMinor, Cell: func(row T) web.Cell {
+	column := func(name string, isMinor bool, cell func(*admin.RecordCounts) web.Cell) web.Column[T] {
+		return web.Column[T]{Name: name, Numeric: true, Minor: isMinor, Cell: func(row T) web.Cell {
 			if c, isPartial := counts(row); c.Records != nil {
 				return lag.AtLeast(cell(c.Records), isPartial)
 			}
@@ -46,14 +51,18 @@ func countColumns[T any](rows []T, counts func(T) (c admin.QueueCounts, isPartia
 		c, _ := counts(row)
 		return c.Records != nil
 	}) {
-		return []web.Column[T]{{Title: "Unfinished", Numeric: true, Cell: func(row T) web.Cell {
+		return []web.Column[T]{{Name: "Unfinished", Numeric: true, Cell: func(row T) web.Cell {
 			c, _ := counts(row)
 			return countOrNone(c.Lag)
 		}}}
 	}
 	var columns []web.Column[T]
 	for _, s := range queueStates {
-		columns = append(columns, column(s.label, s.state != admin.RecordReady, func(n *admin.RecordCounts) web.Cell { return web.Count(s.count(n)) }))
+		c := column(s.column, s.state != admin.RecordReady, func(n *admin.RecordCounts) web.Cell {
+			return web.Count(s.count(n))
+		})
+		c.Label = s.label
+		columns = append(columns, c)
 	}
 	return append(columns, column("Dead", true, func(n *admin.RecordCounts) web.Cell { return web.Count(n.Dead()) }), column("Oldest", false, oldestCell))
 }
@@ -71,14 +80,16 @@ func queueListPage(r *web.Request) (*web.Page, error) {
 		return nil, err
 	}
 	table := web.NewTable(r, "queues", queues, append([]web.Column[*admin.Queue]{
-		{Title: "Name", Cell: func(q *admin.Queue) web.Cell {
+		{Name: "Name", Cell: func(q *admin.Queue) web.Cell {
 			if q.Paused {
 				return web.Name(q.Name, web.QueueURL(q.Name)).WithNote("paused")
 			}
 			return web.Name(q.Name, web.QueueURL(q.Name))
 		}},
-		{Title: "Topics", Searched: true, Minor: true, Cell: func(q *admin.Queue) web.Cell { return topicsCell(q.Topics()) }},
-		{Title: "Members", Numeric: true, Minor: true, Cell: func(q *admin.Queue) web.Cell {
+		{Name: "Topics", Searched: true, Minor: true, Cell: func(q *admin.Queue) web.Cell {
+			return topicsCell(q.Topics())
+		}},
+		{Name: "Members", Numeric: true, Minor: true, Cell: func(q *admin.Queue) web.Cell {
 			return lag.Members(&admin.Group{Members: q.Members, Err: q.Err})
 		}},
 	}, countColumns(queues, func(q *admin.Queue) (admin.QueueCounts, bool) { return q.QueueCounts, q.Missing() != nil })...)...)
@@ -203,8 +214,10 @@ func (q queue) stats() (stats web.Stats) {
 
 func (q queue) partitionTable(r *web.Request) *web.Table {
 	table := web.NewTable(r, "partitions", q.Partitions, append([]web.Column[admin.QueuePartition]{
-		{Title: "Partition", Cell: func(p admin.QueuePartition) web.Cell { return web.Name(partitionName(p), web.TopicURL(p.Topic)) }},
-		{Title: "Start offset", Numeric: true, Minor: true,
+		{Name: "Partition", Cell: func(p admin.QueuePartition) web.Cell {
+			return web.Name(partitionName(p), web.TopicURL(p.Topic))
+		}},
+		{Name: "Start offset", Numeric: true, Minor: true,
 			Cell: func(p admin.QueuePartition) web.Cell { return countOrNone(p.Start) }},
 	}, countColumns(q.Partitions, func(p admin.QueuePartition) (admin.QueueCounts, bool) { return p.QueueCounts, false })...)...)
 	table.Empty = "No member has fetched records yet."
@@ -215,9 +228,11 @@ func partitionName(p admin.QueuePartition) string { return fmt.Sprintf("%s/%d", 
 
 func (q queue) memberTable(r *web.Request) *web.Table {
 	table := web.NewTable(r, "members", q.Members, []web.Column[admin.Member]{
-		{Title: "Member", Cell: func(m admin.Member) web.Cell { return web.Name(nameOf(&m), "").WithNote(m.ID) }},
-		{Title: "Host", Searched: true, Minor: true, Cell: func(m admin.Member) web.Cell { return web.Text(lag.Host(&m)) }},
-		{Title: "Partitions", Cell: assignment},
+		{Name: "Member", Cell: func(m admin.Member) web.Cell { return web.Name(nameOf(&m), "").WithNote(m.ID) }},
+		{Name: "Host", Searched: true, Minor: true, Cell: func(m admin.Member) web.Cell {
+			return web.Text(lag.Host(&m))
+		}},
+		{Name: "Partitions", Cell: assignment},
 	}...)
 	table.Empty = "No worker is in the group."
 	return table.Titled("Members")

@@ -203,10 +203,12 @@ func skippedOpenTransactions(r *web.Request, resets []admin.Reset) (string, erro
 
 func resetTable(r *web.Request, resets []admin.Reset) *web.Table {
 	return web.NewTable(r, "partitions", resets, []web.Column[admin.Reset]{
-		{Title: "Partition", Cell: func(r admin.Reset) web.Cell { return web.Name(fmt.Sprintf("%s/%d", r.Topic, r.Partition), "") }},
-		{Title: "Now", Numeric: true, Cell: func(r admin.Reset) web.Cell { return countOrNone(r.Committed) }},
-		{Title: "New offset", Numeric: true, Cell: func(r admin.Reset) web.Cell { return web.Count(r.To) }},
-		{Title: "Effect", Minor: true, Cell: func(r admin.Reset) web.Cell {
+		{Name: "Partition", Cell: func(r admin.Reset) web.Cell {
+			return web.Name(fmt.Sprintf("%s/%d", r.Topic, r.Partition), "")
+		}},
+		{Name: "Now", Numeric: true, Cell: func(r admin.Reset) web.Cell { return countOrNone(r.Committed) }},
+		{Name: "New offset", Numeric: true, Cell: func(r admin.Reset) web.Cell { return web.Count(r.To) }},
+		{Name: "Effect", Minor: true, Cell: func(r admin.Reset) web.Cell {
 			switch {
 			case r.Committed == nil:
 				return web.Muted("skips all before it")

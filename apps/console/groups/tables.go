@@ -24,11 +24,17 @@ func (g group) memberTable(r *web.Request) *web.Table {
 		return cmp.Or(cmp.Compare(nameOf(&a), nameOf(&b)), cmp.Compare(a.ID, b.ID))
 	})
 	table := web.NewTable(r, "members", members, []web.Column[admin.Member]{
-		{Title: "Client", Cell: func(m admin.Member) web.Cell { return web.Name(m.Client, "").WithNote(text.Clip(m.ID, 100)) }},
-		{Title: "Instance", Searched: true, Minor: true, Cell: func(m admin.Member) web.Cell { return textOrNone(m.Instance) }},
-		{Title: "Host", Searched: true, Minor: true, Cell: func(m admin.Member) web.Cell { return web.Text(lag.Host(&m)) }},
-		{Title: "Partitions", Searched: true, Minor: true, Cell: assignment},
-		{Title: "Lag", Numeric: true, Cell: func(m admin.Member) web.Cell {
+		{Name: "Client", Cell: func(m admin.Member) web.Cell {
+			return web.Name(m.Client, "").WithNote(text.Clip(m.ID, 100))
+		}},
+		{Name: "Instance", Searched: true, Minor: true, Cell: func(m admin.Member) web.Cell {
+			return textOrNone(m.Instance)
+		}},
+		{Name: "Host", Searched: true, Minor: true, Cell: func(m admin.Member) web.Cell {
+			return web.Text(lag.Host(&m))
+		}},
+		{Name: "Partitions", Searched: true, Minor: true, Cell: assignment},
+		{Name: "Lag", Numeric: true, Cell: func(m admin.Member) web.Cell {
 			if n, isKnown := lags[m.ID]; isKnown {
 				return web.Count(n)
 			}
@@ -62,10 +68,14 @@ func assignment(m admin.Member) web.Cell {
 func (g group) topicTable(r *web.Request) *web.Table {
 	topicOf := func(part *admin.Group) string { return part.Partitions[0].Topic }
 	return web.NewTable(r, "topics", lag.ByTopic(g.Group), []web.Column[*admin.Group]{
-		{Title: "Topic", Cell: func(part *admin.Group) web.Cell { return web.Name(topicOf(part), web.TopicURL(topicOf(part))) }},
-		{Title: "Partitions", Numeric: true, Minor: true, Cell: func(part *admin.Group) web.Cell { return web.Count(len(part.Partitions)) }},
-		{Title: "Lag", Numeric: true, Cell: lag.Records},
-		{Title: "Time lag", Numeric: true, Minor: true, Cell: lag.Age},
+		{Name: "Topic", Cell: func(part *admin.Group) web.Cell {
+			return web.Name(topicOf(part), web.TopicURL(topicOf(part)))
+		}},
+		{Name: "Partitions", Numeric: true, Minor: true, Cell: func(part *admin.Group) web.Cell {
+			return web.Count(len(part.Partitions))
+		}},
+		{Name: "Lag", Numeric: true, Cell: lag.Records},
+		{Name: "Time lag", Numeric: true, Minor: true, Cell: lag.Age},
 		{Numeric: true, Cell: func(part *admin.Group) web.Cell {
 			isRead := slices.ContainsFunc(part.Partitions, func(p admin.PartitionLag) bool { return p.Member != "" })
 			if isRead || !g.Rights.Allow(kmsg.ACLOperationDelete) || !g.mayRead(topicOf(part)) {
@@ -97,18 +107,18 @@ func (g group) partitionTable(r *web.Request) *web.Table {
 		owners[g.Members[i].ID] = nameOf(&g.Members[i])
 	}
 	return web.NewTable(r, "partitions", rows, []web.Column[row]{
-		{Title: "Topic", Cell: func(p row) web.Cell { return web.Name(p.Topic, "") }},
-		{Title: "Partition", Cell: func(p row) web.Cell { return web.ID(p.Partition) }},
-		{Title: "Consumer", Searched: true, Minor: true, Cell: func(p row) web.Cell {
+		{Name: "Topic", Cell: func(p row) web.Cell { return web.Name(p.Topic, "") }},
+		{Name: "Partition", Cell: func(p row) web.Cell { return web.ID(p.Partition) }},
+		{Name: "Consumer", Searched: true, Minor: true, Cell: func(p row) web.Cell {
 			c := textOrNone(text.Clip(owners[p.Member], 100))
 			c.Hint = p.Member
 			return c
 		}},
-		{Title: "Committed offset", Numeric: true, Minor: true,
+		{Name: "Committed offset", Numeric: true, Minor: true,
 			Cell: func(p row) web.Cell { return countOrNone(p.Committed) }},
-		{Title: "End offset", Numeric: true, Minor: true, Cell: func(p row) web.Cell { return countOrNone(p.End) }},
-		{Title: "Lag", Numeric: true, Cell: func(p row) web.Cell { return g.lagCell(p, largest) }},
-		{Title: "Time lag", Numeric: true, Minor: true, Cell: func(p row) web.Cell {
+		{Name: "End offset", Numeric: true, Minor: true, Cell: func(p row) web.Cell { return countOrNone(p.End) }},
+		{Name: "Lag", Numeric: true, Cell: func(p row) web.Cell { return g.lagCell(p, largest) }},
+		{Name: "Time lag", Numeric: true, Minor: true, Cell: func(p row) web.Cell {
 			if p.LagSeconds == nil || lag.OdditiesOf(*p).Beyond > 0 {
 				return web.None()
 			}

@@ -73,11 +73,17 @@ func bucketPage(c client) (*web.Page, error) {
 		entries = append(entries, newEntry(strings.TrimPrefix(subject, s.keyPrefix()), subject))
 	}
 	table := web.NewTable(c.Request, "keys", entries,
-		entryColumn{Title: "Key", Cell: func(e *entry) web.Cell { return web.Name(e.name, keyURL("bucket-key", bucket, e.name)) }},
-		entryColumn{Title: "Value", Unsorted: true, Cell: func(e *entry) web.Cell { return e.value }},
-		entryColumn{Title: "Size", Unsorted: true, Numeric: true, Minor: true, Cell: func(e *entry) web.Cell { return e.size }},
-		entryColumn{Title: "Revision", Unsorted: true, Numeric: true, Minor: true, Cell: func(e *entry) web.Cell { return e.rev }},
-		entryColumn{Title: "Changed", Unsorted: true, Minor: true, Cell: func(e *entry) web.Cell { return e.time }})
+		entryColumn{Name: "Key", Cell: func(e *entry) web.Cell {
+			return web.Name(e.name, keyURL("bucket-key", bucket, e.name))
+		}},
+		entryColumn{Name: "Value", Unsorted: true, Cell: func(e *entry) web.Cell { return e.value }},
+		entryColumn{Name: "Size", Unsorted: true, Numeric: true, Minor: true, Cell: func(e *entry) web.Cell {
+			return e.size
+		}},
+		entryColumn{Name: "Revision", Unsorted: true, Numeric: true, Minor: true, Cell: func(e *entry) web.Cell {
+			return e.rev
+		}},
+		entryColumn{Name: "Changed", Unsorted: true, Minor: true, Cell: func(e *entry) web.Cell { return e.time }})
 	c.loadShown(s.Config.Name, table, entries, (*entry).fill)
 	page.Add(append(parts, table)...)
 	return page, nil
@@ -106,10 +112,10 @@ func objectsPage(c client) (*web.Page, error) {
 	}
 	slices.SortFunc(entries, func(a, b *entry) int { return cmp.Compare(a.name, b.name) })
 	table := web.NewTable(c.Request, "objects", entries,
-		entryColumn{Title: "Object", Cell: func(e *entry) web.Cell { return web.Name(e.name, "") }},
-		entryColumn{Title: "About", Unsorted: true, Cell: func(e *entry) web.Cell { return e.value }},
-		entryColumn{Title: "Size", Unsorted: true, Numeric: true, Cell: func(e *entry) web.Cell { return e.size }},
-		entryColumn{Title: "Changed", Unsorted: true, Minor: true, Cell: func(e *entry) web.Cell { return e.time }})
+		entryColumn{Name: "Object", Cell: func(e *entry) web.Cell { return web.Name(e.name, "") }},
+		entryColumn{Name: "About", Unsorted: true, Cell: func(e *entry) web.Cell { return e.value }},
+		entryColumn{Name: "Size", Unsorted: true, Numeric: true, Cell: func(e *entry) web.Cell { return e.size }},
+		entryColumn{Name: "Changed", Unsorted: true, Minor: true, Cell: func(e *entry) web.Cell { return e.time }})
 	c.loadShown(s.Config.Name, table, entries, (*entry).fillObject)
 	page.Add(web.Stats{{Label: "Objects", Value: text.Count(max(listed.Total, int64(len(entries)))), Note: "with deleted ones"},
 		{Label: "Size", Value: text.Bytes(s.State.Bytes)}, {Label: "Object TTL", Value: limit(s.Config.MaxAge, web.Duration).Text}})

@@ -122,10 +122,12 @@ func (c client) history(s *stream, bucket, key string) web.Block {
 	}
 	slices.Reverse(entries)
 	table := web.NewTable(c.Request, "revisions", entries,
-		entryColumn{Title: "Revision", Cell: func(e *entry) web.Cell { return e.rev.To(c.Here("revision", e.rev.Text)) }},
-		entryColumn{Title: "Value", Searched: true, Cell: func(e *entry) web.Cell { return e.value }},
-		entryColumn{Title: "Size", Numeric: true, Minor: true, Cell: func(e *entry) web.Cell { return e.size }},
-		entryColumn{Title: "Written", Minor: true, Cell: func(e *entry) web.Cell { return e.time }}).Titled("History")
+		entryColumn{Name: "Revision", Cell: func(e *entry) web.Cell {
+			return e.rev.To(c.Here("revision", e.rev.Text))
+		}},
+		entryColumn{Name: "Value", Searched: true, Cell: func(e *entry) web.Cell { return e.value }},
+		entryColumn{Name: "Size", Numeric: true, Minor: true, Cell: func(e *entry) web.Cell { return e.size }},
+		entryColumn{Name: "Written", Minor: true, Cell: func(e *entry) web.Cell { return e.time }}).Titled("History")
 	if err == nil {
 		table.Actions = []web.Link{{Text: "Later revisions", URL: c.Here("from", text.Count(next))}}
 	}

@@ -74,7 +74,7 @@ func probeStreams(c client) (l list[*stream]) {
 type streamColumn = web.Column[*stream]
 
 func sizeColumn() streamColumn {
-	return streamColumn{Title: "Size", Numeric: true, Cell: func(s *stream) web.Cell { return web.Bytes(s.State.Bytes) }}
+	return streamColumn{Name: "Size", Numeric: true, Cell: func(s *stream) web.Cell { return web.Bytes(s.State.Bytes) }}
 }
 
 // timeCell shows a time unless it is unset.
@@ -95,12 +95,22 @@ func streamsPage(c client) (*web.Page, error) {
 		return bucket != ""
 	})
 	table := web.NewTable(c.Request, "streams", streams,
-		streamColumn{Title: "Stream", Cell: func(s *stream) web.Cell { return web.Name(s.Config.Name, streamURL(s.Config.Name)) }},
-		streamColumn{Title: "Subjects", Minor: true, Searched: true, Cell: func(s *stream) web.Cell { return web.Text(s.Config.inputs()) }},
-		streamColumn{Title: "Messages", Numeric: true, Cell: func(s *stream) web.Cell { return web.Count(s.State.Messages) }},
+		streamColumn{Name: "Stream", Cell: func(s *stream) web.Cell {
+			return web.Name(s.Config.Name, streamURL(s.Config.Name))
+		}},
+		streamColumn{Name: "Subjects", Minor: true, Searched: true, Cell: func(s *stream) web.Cell {
+			return web.Text(s.Config.inputs())
+		}},
+		streamColumn{Name: "Messages", Numeric: true, Cell: func(s *stream) web.Cell {
+			return web.Count(s.State.Messages)
+		}},
 		sizeColumn(),
-		streamColumn{Title: "Consumers", Numeric: true, Minor: true, Cell: func(s *stream) web.Cell { return web.Count(s.State.Consumers) }},
-		streamColumn{Title: "Last message", Minor: true, Cell: func(s *stream) web.Cell { return timeCell(s.State.LastTime) }})
+		streamColumn{Name: "Consumers", Numeric: true, Minor: true, Cell: func(s *stream) web.Cell {
+			return web.Count(s.State.Consumers)
+		}},
+		streamColumn{Name: "Last message", Minor: true, Cell: func(s *stream) web.Cell {
+			return timeCell(s.State.LastTime)
+		}})
 	table.IsPartial = len(l.missing) > 0
 	page.Add(table)
 	if len(streams) == 0 && !table.IsPartial {
@@ -132,21 +142,23 @@ func bucketsPage(c client) (*web.Page, error) {
 	})
 	hasKeys := func(s *stream) bool { return strings.HasPrefix(s.Config.Name, keysPrefix) }
 	table := web.NewTable(c.Request, "buckets", streams,
-		streamColumn{Title: "Bucket", Cell: func(s *stream) web.Cell { return web.Name(s.bucket()) }},
-		streamColumn{Title: "Kind", Searched: true, Cell: func(s *stream) web.Cell {
+		streamColumn{Name: "Bucket", Cell: func(s *stream) web.Cell { return web.Name(s.bucket()) }},
+		streamColumn{Name: "Kind", Searched: true, Cell: func(s *stream) web.Cell {
 			if hasKeys(s) {
 				return web.Badge("key-value", web.Neutral)
 			}
 			return web.Badge("objects", web.Neutral)
 		}},
-		streamColumn{Title: "Keys", Numeric: true, Minor: true, Cell: func(s *stream) web.Cell {
+		streamColumn{Name: "Keys", Numeric: true, Minor: true, Cell: func(s *stream) web.Cell {
 			if hasKeys(s) {
 				return web.Count(s.State.SubjectCount)
 			}
 			return web.None()
 		}},
 		sizeColumn(),
-		streamColumn{Title: "Last change", Minor: true, Cell: func(s *stream) web.Cell { return timeCell(s.State.LastTime) }})
+		streamColumn{Name: "Last change", Minor: true, Cell: func(s *stream) web.Cell {
+			return timeCell(s.State.LastTime)
+		}})
 	table.IsPartial = len(l.missing) > 0
 	page.Add(table)
 	if len(streams) == 0 && !table.IsPartial {

@@ -121,14 +121,16 @@ func (c streamConfig) limits() web.Facts {
 func sourcesTable(c client, sources []source) *web.Table {
 	type column = web.Column[source]
 	return web.NewTable(c.Request, "sources", sources,
-		column{Title: "Stream", Cell: func(s source) web.Cell { return web.Name(s.Name, streamURL(s.Name)).WithNote(s.Filter) }},
-		column{Title: "State", Cell: func(s source) web.Cell {
+		column{Name: "Stream", Cell: func(s source) web.Cell {
+			return web.Name(s.Name, streamURL(s.Name)).WithNote(s.Filter)
+		}},
+		column{Name: "State", Cell: func(s source) web.Cell {
 			if s.Error.Description != "" {
 				return web.Badge("waits", web.Bad).WithNote(s.Error.Description)
 			}
 			return web.Badge("copies", web.Good)
 		}},
-		column{Title: "Lag", Numeric: true, Cell: func(s source) web.Cell { return web.Count(s.Lag) }})
+		column{Name: "Lag", Numeric: true, Cell: func(s source) web.Cell { return web.Count(s.Lag) }})
 }
 
 func (k consumer) url(path string) string { return web.URL(path, "stream", k.Stream, "name", k.Name) }
@@ -155,13 +157,17 @@ func consumersTable(c client, consumers []consumer) *web.Table {
 	slices.SortFunc(consumers, func(a, b consumer) int { return cmp.Compare(a.Name, b.Name) })
 	type column = web.Column[consumer]
 	return web.NewTable(c.Request, "consumers", consumers,
-		column{Title: "Consumer", Cell: func(k consumer) web.Cell { return web.Name(k.Name, k.url("consumer")) }},
-		column{Title: "State", Searched: true, Cell: consumer.state},
-		column{Title: "Filter subjects", Minor: true, Searched: true,
+		column{Name: "Consumer", Cell: func(k consumer) web.Cell { return web.Name(k.Name, k.url("consumer")) }},
+		column{Name: "State", Searched: true, Cell: consumer.state},
+		column{Name: "Filter subjects", Minor: true, Searched: true,
 			Cell: func(k consumer) web.Cell { return web.Text(k.filters()) }},
-		column{Title: "Pending", Numeric: true, Cell: func(k consumer) web.Cell { return web.Count(k.Pending) }},
-		column{Title: "Unacknowledged", Numeric: true, Minor: true, Cell: func(k consumer) web.Cell { return web.Count(k.Unacknowledged) }},
-		column{Title: "Redelivered", Numeric: true, Minor: true, Cell: func(k consumer) web.Cell { return web.Count(k.Redelivered) }},
+		column{Name: "Pending", Numeric: true, Cell: func(k consumer) web.Cell { return web.Count(k.Pending) }},
+		column{Name: "Unacknowledged", Numeric: true, Minor: true, Cell: func(k consumer) web.Cell {
+			return web.Count(k.Unacknowledged)
+		}},
+		column{Name: "Redelivered", Numeric: true, Minor: true, Cell: func(k consumer) web.Cell {
+			return web.Count(k.Redelivered)
+		}},
 	).Titled("Consumers")
 }
 

@@ -23,14 +23,16 @@ func listPage(r *web.Request) (*web.Page, error) {
 	}
 	type status = protocol.MirrorStatus
 	page.Add(web.NewTable(r, "mirrors", all, []web.Column[status]{
-		{Title: "Mirror", Cell: func(s status) web.Cell { return web.Name(s.Name, web.MirrorURL(s.Name)) }},
-		{Title: "State", Searched: true, Cell: func(s status) web.Cell { return web.Cells(badges(s)...) }},
-		{Title: "Source", Minor: true, Searched: true, Cell: func(s status) web.Cell { return web.Text(text.Clip(s.Source, 80)) }},
-		{Title: "Topics", Numeric: true, Minor: true, Cell: func(s status) web.Cell { return web.Count(len(s.Topics)) }},
-		{Title: "Lag", Numeric: true, Cell: func(s status) web.Cell { return measured(s, web.Count(s.LagRecords)) }},
-		{Title: "Time lag", Numeric: true, Minor: true,
+		{Name: "Mirror", Cell: func(s status) web.Cell { return web.Name(s.Name, web.MirrorURL(s.Name)) }},
+		{Name: "State", Searched: true, Cell: func(s status) web.Cell { return web.Cells(badges(s)...) }},
+		{Name: "Source", Minor: true, Searched: true, Cell: func(s status) web.Cell {
+			return web.Text(text.Clip(s.Source, 80))
+		}},
+		{Name: "Topics", Numeric: true, Minor: true, Cell: func(s status) web.Cell { return web.Count(len(s.Topics)) }},
+		{Name: "Lag", Numeric: true, Cell: func(s status) web.Cell { return measured(s, web.Count(s.LagRecords)) }},
+		{Name: "Time lag", Numeric: true, Minor: true,
 			Cell: func(s status) web.Cell { return measured(s, web.Duration(s.Behind())) }},
-		{Title: "Time left", Numeric: true, Minor: true, Cell: timeLeft},
+		{Name: "Time left", Numeric: true, Minor: true, Cell: timeLeft},
 	}...))
 	return page, nil
 }

@@ -84,16 +84,18 @@ func topicTable(r *web.Request, s protocol.MirrorStatus) *web.Table {
 		return measured(s, value)
 	}
 	table := web.NewTable(r, "topics", s.Topics, []web.Column[topic]{
-		{Title: "Topic", Cell: func(t topic) web.Cell {
+		{Name: "Topic", Cell: func(t topic) web.Cell {
 			if !t.IsCopy {
 				return web.Name(t.Name, "")
 			}
 			return web.Name(t.Name, web.TopicURL(t.Name))
 		}},
-		{Title: "State", Searched: true, Cell: func(t topic) web.Cell { return stateBadge(t.State) }},
-		{Title: "Partitions", Numeric: true, Minor: true, Cell: func(t topic) web.Cell { return web.Count(t.Partitions) }},
-		{Title: "Lag", Numeric: true, Cell: func(t topic) web.Cell { return ofCopy(t, web.Count(t.LagRecords)) }},
-		{Title: "Time lag", Numeric: true, Minor: true,
+		{Name: "State", Searched: true, Cell: func(t topic) web.Cell { return stateBadge(t.State) }},
+		{Name: "Partitions", Numeric: true, Minor: true, Cell: func(t topic) web.Cell {
+			return web.Count(t.Partitions)
+		}},
+		{Name: "Lag", Numeric: true, Cell: func(t topic) web.Cell { return ofCopy(t, web.Count(t.LagRecords)) }},
+		{Name: "Time lag", Numeric: true, Minor: true,
 			Cell: func(t topic) web.Cell { return ofCopy(t, web.Duration(t.Behind())) }},
 	}...).Titled("Topics")
 	table.Empty = "It has no topic that you may see."
@@ -103,14 +105,14 @@ func topicTable(r *web.Request, s protocol.MirrorStatus) *web.Table {
 func groupTable(r *web.Request, s protocol.MirrorStatus) *web.Table {
 	type group = protocol.MirrorGroupStatus
 	table := web.NewTable(r, "groups", s.Groups, []web.Column[group]{
-		{Title: "Group", Cell: func(g group) web.Cell { return web.Name(g.Name, web.GroupURL(g.Name)) }},
-		{Title: "Offsets", Searched: true, Cell: func(g group) web.Cell {
+		{Name: "Group", Cell: func(g group) web.Cell { return web.Name(g.Name, web.GroupURL(g.Name)) }},
+		{Name: "Offsets", Searched: true, Cell: func(g group) web.Cell {
 			if g.State == protocol.MirrorCopying && s.State == protocol.MirrorPaused {
 				return stateBadge(s.State)
 			}
 			return stateBadge(g.State)
 		}},
-		{Title: "At the source", Searched: true, Cell: func(g group) web.Cell {
+		{Name: "At the source", Searched: true, Cell: func(g group) web.Cell {
 			if g.AtSource {
 				return web.Text("has members")
 			}

@@ -52,8 +52,10 @@ func planDrain(r *web.Request) (*web.Change, error) {
 	}
 	type column = web.Column[admin.Move]
 	preview := web.NewTable(r, "moves", moves,
-		column{Title: "Partition", Cell: func(m admin.Move) web.Cell { return web.Name(fmt.Sprintf("%s/%d", m.Topic, m.Partition), "") }},
-		column{Title: "Replicas afterwards", Cell: func(m admin.Move) web.Cell { return nodeLinks(m.Replicas...) }})
+		column{Name: "Partition", Cell: func(m admin.Move) web.Cell {
+			return web.Name(fmt.Sprintf("%s/%d", m.Topic, m.Partition), "")
+		}},
+		column{Name: "Replicas afterwards", Cell: func(m admin.Move) web.Cell { return nodeLinks(m.Replicas...) }})
 	preview.Empty = "The node has no replicas."
 	basis := []byte("moves")
 	for _, m := range moves {
@@ -146,9 +148,9 @@ func planElection(r *web.Request) (*web.Change, error) {
 	}
 	type column = web.Column[admin.Partition]
 	preview := web.NewTable(r, "partitions", misled,
-		column{Title: "Partition", Cell: func(p admin.Partition) web.Cell { return web.Name(p.Name(), "") }},
-		column{Title: "Leader now", Cell: func(p admin.Partition) web.Cell { return nodeLinks(p.Leader) }},
-		column{Title: "Afterwards", Cell: func(p admin.Partition) web.Cell { return nodeLinks(p.PreferredLeader()) }})
+		column{Name: "Partition", Cell: func(p admin.Partition) web.Cell { return web.Name(p.Name(), "") }},
+		column{Name: "Leader now", Cell: func(p admin.Partition) web.Cell { return nodeLinks(p.Leader) }},
+		column{Name: "Afterwards", Cell: func(p admin.Partition) web.Cell { return nodeLinks(p.PreferredLeader()) }})
 	return &web.Change{Question: "Elect the preferred leaders of " + text.Plural(len(misled), "partition") + "?", Button: "Elect leaders",
 		Lead: "Clients find the new leaders by themselves. No record is lost.", Back: back,
 		Preview: []web.Block{preview}, Commands: []text.Command{command},

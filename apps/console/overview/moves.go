@@ -20,18 +20,20 @@ func measureMoves(r *web.Request, cluster *admin.Cluster) []admin.MoveProgress {
 func movesTable(r *web.Request, moves []admin.MoveProgress) *web.Table {
 	type column = web.Column[admin.MoveProgress]
 	table := web.NewTable(r, "moves", moves,
-		column{Title: "Partition", Cell: func(m admin.MoveProgress) web.Cell {
+		column{Name: "Partition", Cell: func(m admin.MoveProgress) web.Cell {
 			return web.Name(m.Name(), web.URL("partitions", "topic", m.Topic))
 		}},
-		column{Title: "From", Minor: true, Cell: func(m admin.MoveProgress) web.Cell { return nodeLinks(m.Removing...) }},
-		column{Title: "To", Cell: func(m admin.MoveProgress) web.Cell { return nodeLinks(m.Adding...) }},
-		column{Title: "Size", Numeric: true, Minor: true, Cell: func(m admin.MoveProgress) web.Cell {
+		column{Name: "From", Minor: true, Cell: func(m admin.MoveProgress) web.Cell {
+			return nodeLinks(m.Removing...)
+		}},
+		column{Name: "To", Cell: func(m admin.MoveProgress) web.Cell { return nodeLinks(m.Adding...) }},
+		column{Name: "Size", Numeric: true, Minor: true, Cell: func(m admin.MoveProgress) web.Cell {
 			if m.Bytes == 0 {
 				return web.None()
 			}
 			return web.Bytes(m.Bytes)
 		}},
-		column{Title: "Copied", Numeric: true, Cell: copiedCell},
+		column{Name: "Copied", Numeric: true, Cell: copiedCell},
 	).Titled("Moves in progress")
 	if slices.ContainsFunc(moves, func(m admin.MoveProgress) bool { return m.Bytes > 0 }) {
 		var left int64

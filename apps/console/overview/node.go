@@ -200,14 +200,16 @@ func portsTable(r *web.Request, v *admin.NodeVitals) *web.Table {
 	}
 	type column = web.Column[vitals.Port]
 	return web.NewTable(r, "ports", v.Ports,
-		column{Title: "For", Cell: func(p vitals.Port) web.Cell { return web.Text(cmp.Or(portUses[p.Kind], string(p.Kind))) }},
-		column{Title: "Name", Minor: true, Cell: func(p vitals.Port) web.Cell { return web.Muted(p.Name) }},
-		column{Title: "Address", Searched: true, Cell: func(p vitals.Port) web.Cell { return web.Text(p.Address) }},
-		column{Title: "Reached from", Minor: true, Cell: func(p vitals.Port) web.Cell {
+		column{Name: "For", Cell: func(p vitals.Port) web.Cell {
+			return web.Text(cmp.Or(portUses[p.Kind], string(p.Kind)))
+		}},
+		column{Name: "Name", Minor: true, Cell: func(p vitals.Port) web.Cell { return web.Muted(p.Name) }},
+		column{Name: "Address", Searched: true, Cell: func(p vitals.Port) web.Cell { return web.Text(p.Address) }},
+		column{Name: "Reached from", Minor: true, Cell: func(p vitals.Port) web.Cell {
 			return web.Text(map[bool]string{true: "This machine", false: "The network"}[p.Local])
 		}},
-		column{Title: "Encryption", Cell: func(p vitals.Port) web.Cell { return protection(p, p.Encrypted, "TLS") }},
-		column{Title: "Login", Cell: func(p vitals.Port) web.Cell {
+		column{Name: "Encryption", Cell: func(p vitals.Port) web.Cell { return protection(p, p.Encrypted, "TLS") }},
+		column{Name: "Login", Cell: func(p vitals.Port) web.Cell {
 			if p.ConsoleLogin && !p.Login {
 				return web.Badge("Console only", web.Neutral).WithNote("Metrics need none")
 			}
@@ -219,12 +221,16 @@ func portsTable(r *web.Request, v *admin.NodeVitals) *web.Table {
 func certificatesTable(r *web.Request, v *admin.NodeVitals) *web.Table {
 	type column = web.Column[vitals.Certificate]
 	return web.NewTable(r, "certificates", v.Certificates,
-		column{Title: "Subject", Cell: func(c vitals.Certificate) web.Cell { return web.Name(c.Subject, "").WithNote(c.Source) }},
-		column{Title: "Use", Searched: true, Cell: func(c vitals.Certificate) web.Cell {
+		column{Name: "Subject", Cell: func(c vitals.Certificate) web.Cell {
+			return web.Name(c.Subject, "").WithNote(c.Source)
+		}},
+		column{Name: "Use", Searched: true, Cell: func(c vitals.Certificate) web.Cell {
 			return web.Text(map[bool]string{true: "Trusted by ", false: "Presented by "}[c.Authority] + c.Port)
 		}},
-		column{Title: "Valid until", Minor: true, Cell: func(c vitals.Certificate) web.Cell { return web.Time(c.NotAfter) }},
-		column{Title: "Time left", Numeric: true, Cell: func(c vitals.Certificate) web.Cell {
+		column{Name: "Valid until", Minor: true, Cell: func(c vitals.Certificate) web.Cell {
+			return web.Time(c.NotAfter)
+		}},
+		column{Name: "Time left", Numeric: true, Cell: func(c vitals.Certificate) web.Cell {
 			switch left := c.NotAfter.Sub(v.Clock); {
 			case left <= 0:
 				return web.Badge("Expired", web.Bad)

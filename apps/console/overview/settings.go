@@ -44,9 +44,9 @@ func settingsPage(r *web.Request) (*web.Page, error) {
 	type column = web.Column[setting]
 	page := newNodePage(id)
 	page.Add(web.NewTable(r, "settings", all,
-		column{Title: "Setting", Cell: func(s setting) web.Cell { return web.Name(s.Name, "") }},
-		column{Title: "Value", Searched: true, Cell: settingValue},
-		column{Title: "Source", Searched: true, Cell: func(s setting) web.Cell {
+		column{Name: "Setting", Cell: func(s setting) web.Cell { return web.Name(s.Name, "") }},
+		column{Name: "Value", Searched: true, Cell: settingValue},
+		column{Name: "Source", Searched: true, Cell: func(s setting) web.Cell {
 			rank := originRank(s)
 			if rank == len(origins) {
 				return web.Muted("Default").SortedAs(int64(rank))

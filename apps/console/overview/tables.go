@@ -23,14 +23,14 @@ const topRows = 5
 func nodesTable(r *web.Request, s *state) *web.Table {
 	type column = web.Column[node]
 	columns := []column{
-		{Title: "Node", Cell: func(n node) web.Cell {
+		{Name: "Node", Cell: func(n node) web.Cell {
 			return web.Name(nodeName(n.id), web.NodeURL(n.id)).WithNote(n.place()).SortedAs(int64(n.id))
 		}},
-		{Title: "State", Cell: node.status, Searched: true},
-		{Title: "Quorum", Minor: true, Cell: ofMember(roleCell)},
-		{Title: "Leaders", Numeric: true, Cell: node.leadsCell},
-		{Title: "Replicas", Numeric: true, Minor: true, Cell: node.replicasCell},
-		{Title: "Bytes in", Numeric: true, Minor: true, Cell: func(n node) web.Cell {
+		{Name: "State", Cell: node.status, Searched: true},
+		{Name: "Quorum", Minor: true, Cell: ofMember(roleCell)},
+		{Name: "Leaders", Numeric: true, Cell: node.leadsCell},
+		{Name: "Replicas", Numeric: true, Minor: true, Cell: node.replicasCell},
+		{Name: "Bytes in", Numeric: true, Minor: true, Cell: func(n node) web.Cell {
 			if n.history == nil {
 				return web.None()
 			}
@@ -39,9 +39,10 @@ func nodesTable(r *web.Request, s *state) *web.Table {
 	}
 	if slices.ContainsFunc(s.nodes(), node.reports) {
 		columns = append(columns,
-			column{Title: "Disk", Numeric: true, Cell: ofVitals(diskCell)},
-			column{Title: "Uptime", Numeric: true, Minor: true, Cell: ofVitals(uptimeCell)},
-			column{Title: "Version", Minor: true, Cell: ofVitals(func(v *admin.NodeVitals) web.Cell { return web.Muted(v.Version) })})
+			column{Name: "Disk", Numeric: true, Cell: ofVitals(diskCell)},
+			column{Name: "Uptime", Numeric: true, Minor: true, Cell: ofVitals(uptimeCell)},
+			column{Name: "Version", Minor: true,
+				Cell: ofVitals(func(v *admin.NodeVitals) web.Cell { return web.Muted(v.Version) })})
 	}
 	return web.NewTable(r, "nodes", s.nodes(), columns...).Titled("Nodes")
 }
@@ -138,11 +139,13 @@ func topicsTable(r *web.Request, t *admin.Trends) *web.Table {
 	})
 	type column = web.Column[string]
 	table := web.NewTable(r, "topics", names[:min(len(names), topRows)],
-		column{Title: "Topic", Unsorted: true, Cell: func(name string) web.Cell { return web.Name(name, web.TopicURL(name)) }},
-		column{Title: "Records", Unsorted: true, Numeric: true, Cell: func(name string) web.Cell {
+		column{Name: "Topic", Unsorted: true, Cell: func(name string) web.Cell {
+			return web.Name(name, web.TopicURL(name))
+		}},
+		column{Name: "Records", Unsorted: true, Numeric: true, Cell: func(name string) web.Cell {
 			return web.Measure(t.Topics[name].RecordsIn, text.Rounded(t.Topics[name].RecordsIn)+"/s")
 		}},
-		column{Title: "Bytes in", Unsorted: true, Numeric: true, Cell: func(name string) web.Cell {
+		column{Name: "Bytes in", Unsorted: true, Numeric: true, Cell: func(name string) web.Cell {
 			return bytesRate(t.Topics[name].BytesIn).WithBar(t.Topics[name].BytesIn, t.Topics[names[0]].BytesIn)
 		}}).Titled("Busiest topics")
 	table.Empty = "No topic that you may see is written or read right now."
@@ -162,9 +165,15 @@ func groupsTable(r *web.Request, t *admin.Trends) *web.Table {
 	names := groupsByLag(t)
 	type column = web.Column[string]
 	table := web.NewTable(r, "groups", names[:min(len(names), topRows)],
-		column{Title: "Group", Unsorted: true, Cell: func(name string) web.Cell { return web.Name(name, web.GroupURL(name)) }},
-		column{Title: "Records", Unsorted: true, Numeric: true, Cell: func(name string) web.Cell { return web.Count(t.Groups[name].Records) }},
-		column{Title: "Waiting for", Unsorted: true, Numeric: true, Cell: func(name string) web.Cell { return lagSeconds(t.Groups[name]) }},
+		column{Name: "Group", Unsorted: true, Cell: func(name string) web.Cell {
+			return web.Name(name, web.GroupURL(name))
+		}},
+		column{Name: "Records", Unsorted: true, Numeric: true, Cell: func(name string) web.Cell {
+			return web.Count(t.Groups[name].Records)
+		}},
+		column{Name: "Waiting for", Unsorted: true, Numeric: true, Cell: func(name string) web.Cell {
+			return lagSeconds(t.Groups[name])
+		}},
 	).Titled("Groups furthest behind")
 	table.Empty = "No group that you may see has committed an offset."
 	if len(t.Missing) > 0 {
@@ -198,10 +207,14 @@ func riskTable(r *web.Request, cluster *admin.Cluster) *web.Table {
 	})
 	type column = web.Column[admin.Partition]
 	table := web.NewTable(r, "partitions", rows,
-		column{Title: "Partition", Cell: func(p admin.Partition) web.Cell { return web.Name(p.Name(), web.URL("partitions", "topic", p.Topic)) }},
-		column{Title: "Risk", Searched: true, Cell: riskCell},
-		column{Title: "Leader", Minor: true, Cell: func(p admin.Partition) web.Cell { return nodeLinks(p.Leader) }},
-		column{Title: "Out of sync", Minor: true, Cell: func(p admin.Partition) web.Cell { return nodeLinks(p.OutOfSync()...) }},
+		column{Name: "Partition", Cell: func(p admin.Partition) web.Cell {
+			return web.Name(p.Name(), web.URL("partitions", "topic", p.Topic))
+		}},
+		column{Name: "Risk", Searched: true, Cell: riskCell},
+		column{Name: "Leader", Minor: true, Cell: func(p admin.Partition) web.Cell { return nodeLinks(p.Leader) }},
+		column{Name: "Out of sync", Minor: true, Cell: func(p admin.Partition) web.Cell {
+			return nodeLinks(p.OutOfSync()...)
+		}},
 	).Titled("Partitions at risk")
 	if cluster.Controller < 0 {
 		table.Lead = "There is no controller, so this list is out of date."

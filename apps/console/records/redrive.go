@@ -259,9 +259,13 @@ func (l *letters) failures() string {
 func (l *letters) blocks(r *web.Request) []web.Block {
 	slices.SortStableFunc(l.reasons, func(a, b *reasonCount) int { return b.count - a.count })
 	blocks := []web.Block{web.NewTable(r, "reasons", l.reasons,
-		web.Column[*reasonCount]{Title: "Reason", Cell: func(c *reasonCount) web.Cell { return web.Text(c.reason) }},
-		web.Column[*reasonCount]{Title: "To topic", Cell: func(c *reasonCount) web.Cell { return web.Name(c.topic, "") }},
-		web.Column[*reasonCount]{Title: "Letters", Numeric: true, Cell: func(c *reasonCount) web.Cell { return web.Count(c.count) }})}
+		web.Column[*reasonCount]{Name: "Reason", Cell: func(c *reasonCount) web.Cell { return web.Text(c.reason) }},
+		web.Column[*reasonCount]{Name: "To topic", Cell: func(c *reasonCount) web.Cell {
+			return web.Name(c.topic, "")
+		}},
+		web.Column[*reasonCount]{Name: "Letters", Numeric: true, Cell: func(c *reasonCount) web.Cell {
+			return web.Count(c.count)
+		}})}
 	if l.failed > 0 {
 		blocks = append(blocks, web.Notice{Tone: web.Warning, Text: l.failures()})
 	}

@@ -104,10 +104,18 @@ func fieldsTable(r registry, before, after format.Schema) *web.Table {
 	type column = web.Column[format.FieldChange]
 	tones := map[string]web.Tone{"added": web.Good, "removed": web.Bad, "changed": web.Warning}
 	table := web.NewTable(r.Request, "fields", format.ChangedFields(before.Fields(), after.Fields()),
-		column{Title: "Field", Cell: func(f format.FieldChange) web.Cell { return web.Name(cmp.Or(f.Field, "(the whole)"), "") }},
-		column{Title: "Change", Searched: true, Cell: func(f format.FieldChange) web.Cell { return web.Badge(f.Change, tones[f.Change]) }},
-		column{Title: "Before", Minor: true, Cell: func(f format.FieldChange) web.Cell { return web.Text(cmp.Or(f.Old, "–")) }},
-		column{Title: "After", Minor: true, Cell: func(f format.FieldChange) web.Cell { return web.Text(cmp.Or(f.New, "–")) }})
+		column{Name: "Field", Cell: func(f format.FieldChange) web.Cell {
+			return web.Name(cmp.Or(f.Field, "(the whole)"), "")
+		}},
+		column{Name: "Change", Searched: true, Cell: func(f format.FieldChange) web.Cell {
+			return web.Badge(f.Change, tones[f.Change])
+		}},
+		column{Name: "Before", Minor: true, Cell: func(f format.FieldChange) web.Cell {
+			return web.Text(cmp.Or(f.Old, "–"))
+		}},
+		column{Name: "After", Minor: true, Cell: func(f format.FieldChange) web.Cell {
+			return web.Text(cmp.Or(f.New, "–"))
+		}})
 	table.Empty = "The fields are the same."
 	return table.Titled("Fields")
 }

@@ -73,26 +73,26 @@ func subjectsTable(r registry, rows []*row) *web.Table {
 	topics := r.topics()
 	type column = web.Column[*row]
 	table := web.NewTable(r.Request, "subjects", rows,
-		column{Title: "Subject", Cell: func(s *row) web.Cell { return web.Name(s.subject, web.SubjectURL(s.subject)) }},
-		column{Title: "Type", Cell: func(s *row) web.Cell {
+		column{Name: "Subject", Cell: func(s *row) web.Cell { return web.Name(s.subject, web.SubjectURL(s.subject)) }},
+		column{Name: "Type", Cell: func(s *row) web.Cell {
 			if s.latest.Number == 0 {
 				return web.None()
 			}
 			return web.Badge(typeName(s.latest.Type), web.Neutral)
 		}},
-		column{Title: "Version", Numeric: true, Cell: func(s *row) web.Cell {
+		column{Name: "Version", Numeric: true, Cell: func(s *row) web.Cell {
 			if s.latest.Number == 0 {
 				return web.None()
 			}
 			return web.ID(s.latest.Number)
 		}},
-		column{Title: "Compatibility", Minor: true, Unsorted: true, Cell: func(s *row) web.Cell {
+		column{Name: "Compatibility", Minor: true, Unsorted: true, Cell: func(s *row) web.Cell {
 			if s.compatibility.origin == fromSubject {
 				return web.Text(string(s.compatibility.Level))
 			}
 			return web.Muted(cmp.Or(string(s.compatibility.Level), "–"))
 		}},
-		column{Title: "Topic", Minor: true, Cell: func(s *row) web.Cell { return topics.cellFor(s.subject) }})
+		column{Name: "Topic", Minor: true, Cell: func(s *row) web.Cell { return topics.cellFor(s.subject) }})
 	table.Empty = "There are no subjects that you may read. A topic's subjects are named TOPIC-value and TOPIC-key."
 	return table
 }

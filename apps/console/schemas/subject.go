@@ -80,7 +80,7 @@ func diffURL(subject string, from, to int) string {
 func versionsTable(r registry, shown version, numbers []int, mayDelete bool) *web.Table {
 	type column = web.Column[int]
 	return web.NewTable(r.Request, "versions", numbers,
-		column{Title: "Version", Cell: func(n int) web.Cell {
+		column{Name: "Version", Cell: func(n int) web.Cell {
 			parts := []web.Cell{web.Name("version "+strconv.Itoa(n), versionURL("subject", shown.Subject, n))}
 			if n == shown.Number {
 				parts = append(parts, web.Badge("shown", web.Info))
@@ -106,8 +106,10 @@ func versionCell(subject string, number int) web.Cell {
 func referencesTable(r registry, v version) *web.Table {
 	type column = web.Column[sr.SchemaReference]
 	return web.NewTable(r.Request, "references", v.References,
-		column{Title: "Subject", Cell: func(to sr.SchemaReference) web.Cell { return versionCell(qualified(v.Subject, to.Subject), to.Version) }},
-		column{Title: "As", Searched: true, Cell: func(to sr.SchemaReference) web.Cell { return web.Name(to.Name, "") }},
+		column{Name: "Subject", Cell: func(to sr.SchemaReference) web.Cell {
+			return versionCell(qualified(v.Subject, to.Subject), to.Version)
+		}},
+		column{Name: "As", Searched: true, Cell: func(to sr.SchemaReference) web.Cell { return web.Name(to.Name, "") }},
 	).Titled("Refers to")
 }
 
@@ -133,7 +135,9 @@ func (r registry) referrers(v version) ([]version, int, error) {
 
 func referrersTable(r registry, referrers []version, count int) *web.Table {
 	table := web.NewTable(r.Request, "referrers", referrers,
-		web.Column[version]{Title: "Subject", Cell: func(v version) web.Cell { return versionCell(v.Subject, v.Number) }})
+		web.Column[version]{Name: "Subject", Cell: func(v version) web.Cell {
+			return versionCell(v.Subject, v.Number)
+		}})
 	table.Empty = "Schemas that you cannot see refer to it."
 	if count > referrersMax {
 		table.Lead = "These are the subjects of the first " + text.Count(referrersMax) + " of " + text.Plural(count, "schema") + "."

@@ -43,16 +43,18 @@ func clientsPage(r *web.Request) (*web.Page, error) {
 
 func clientTable(r *web.Request, clients []vitals.Client) *web.Table {
 	table := web.NewTable(r, "clients", clients, []web.Column[vitals.Client]{
-		{Title: "Client", Cell: func(c vitals.Client) web.Cell { return web.Name(c.ClientID, "") }},
-		{Title: "Type", Searched: true, Cell: func(c vitals.Client) web.Cell {
+		{Name: "Client", Cell: func(c vitals.Client) web.Cell { return web.Name(c.ClientID, "") }},
+		{Name: "Type", Searched: true, Cell: func(c vitals.Client) web.Cell {
 			if c.Writes {
 				return web.Badge("Producer", web.Info)
 			}
 			return web.Badge("Consumer", web.Neutral)
 		}},
-		{Title: "User", Searched: true, Minor: true, Cell: func(c vitals.Client) web.Cell { return web.Text(c.Principal) }},
-		{Title: "Host", Searched: true, Minor: true, Cell: func(c vitals.Client) web.Cell { return web.Text(c.Host) }},
-		{Title: "Last seen", Minor: true, Cell: func(c vitals.Client) web.Cell { return web.Time(c.Last) }},
+		{Name: "User", Searched: true, Minor: true, Cell: func(c vitals.Client) web.Cell {
+			return web.Text(c.Principal)
+		}},
+		{Name: "Host", Searched: true, Minor: true, Cell: func(c vitals.Client) web.Cell { return web.Text(c.Host) }},
+		{Name: "Last seen", Minor: true, Cell: func(c vitals.Client) web.Cell { return web.Time(c.Last) }},
 	}...).Titled("Clients of the last hour")
 	table.Empty = "No client has written or fetched records in the last hour."
 	return table
@@ -74,10 +76,14 @@ func (t topic) memberTable(r *web.Request) *web.Table {
 		}
 	}
 	table := web.NewTable(r, "members", readers, []web.Column[reader]{
-		{Title: "Group", Cell: func(m reader) web.Cell { return web.Name(m.group, web.GroupURL(m.group)) }},
-		{Title: "Client", Searched: true, Cell: func(m reader) web.Cell { return web.Text(m.Client) }},
-		{Title: "Host", Searched: true, Minor: true, Cell: func(m reader) web.Cell { return web.Text(lag.Host(m.Member)) }},
-		{Title: "Partitions", Minor: true, Cell: func(m reader) web.Cell { return web.Text(lag.Partitions(m.Assigned[t.Name])) }},
+		{Name: "Group", Cell: func(m reader) web.Cell { return web.Name(m.group, web.GroupURL(m.group)) }},
+		{Name: "Client", Searched: true, Cell: func(m reader) web.Cell { return web.Text(m.Client) }},
+		{Name: "Host", Searched: true, Minor: true, Cell: func(m reader) web.Cell {
+			return web.Text(lag.Host(m.Member))
+		}},
+		{Name: "Partitions", Minor: true, Cell: func(m reader) web.Cell {
+			return web.Text(lag.Partitions(m.Assigned[t.Name]))
+		}},
 	}...).Titled("Members of groups")
 	table.Empty = "No member of a group has partitions of this topic now."
 	table.IsPartial = lag.MissingGroups(t.survey) != nil
@@ -130,18 +136,18 @@ func (t topic) producers(ctx context.Context) []*producer {
 
 func producerTable(r *web.Request, producers []*producer) *web.Table {
 	table := web.NewTable(r, "producers", producers, []web.Column[*producer]{
-		{Title: "Producer ID", Cell: func(p *producer) web.Cell { return web.ID(p.id) }},
-		{Title: "Epoch", Numeric: true, Minor: true, Cell: func(p *producer) web.Cell { return web.ID(p.epoch) }},
-		{Title: "Partitions", Minor: true, Cell: func(p *producer) web.Cell {
+		{Name: "Producer ID", Cell: func(p *producer) web.Cell { return web.ID(p.id) }},
+		{Name: "Epoch", Numeric: true, Minor: true, Cell: func(p *producer) web.Cell { return web.ID(p.epoch) }},
+		{Name: "Partitions", Minor: true, Cell: func(p *producer) web.Cell {
 			return web.Text(lag.Partitions(slices.Sorted(slices.Values(p.partitions))))
 		}},
-		{Title: "Transaction", Minor: true, Cell: func(p *producer) web.Cell {
+		{Name: "Transaction", Minor: true, Cell: func(p *producer) web.Cell {
 			if p.inTransaction {
 				return web.Badge("Open", web.Info)
 			}
 			return web.None()
 		}},
-		{Title: "Last record", Cell: func(p *producer) web.Cell { return web.Time(time.UnixMilli(p.lastMillis)) }},
+		{Name: "Last record", Cell: func(p *producer) web.Cell { return web.Time(time.UnixMilli(p.lastMillis)) }},
 	}...).Titled("Idempotent producers")
 	table.Empty = "The partitions have no idempotent producer state."
 	return table

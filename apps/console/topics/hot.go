@@ -40,11 +40,11 @@ func writtenCell(traffic *admin.PartitionTraffic, l *admin.Log) web.Cell {
 func hotTable(r *web.Request, hot []admin.HotPartition) *web.Table {
 	type column = web.Column[admin.HotPartition]
 	table := web.NewTable(r, "hot", hot,
-		column{Title: "Partition", Cell: func(h admin.HotPartition) web.Cell { return web.ID(h.Partition.Partition) }},
-		column{Title: "Bytes in", Numeric: true, Cell: func(h admin.HotPartition) web.Cell {
+		column{Name: "Partition", Cell: func(h admin.HotPartition) web.Cell { return web.ID(h.Partition.Partition) }},
+		column{Name: "Bytes in", Numeric: true, Cell: func(h admin.HotPartition) web.Cell {
 			return web.Measure(float64(h.Written), text.Bytes(h.Written)+"/s").WithNote("others: " + text.Bytes(h.Others) + "/s")
 		}},
-		column{Title: "Hottest keys", Unsorted: true, Cell: func(h admin.HotPartition) web.Cell {
+		column{Name: "Hottest keys", Unsorted: true, Cell: func(h admin.HotPartition) web.Cell {
 			if len(r.User.Masks) > 0 {
 				return web.Muted(mask.Placeholder)
 			}

@@ -115,13 +115,15 @@ func listColumns(trends *admin.Trends, slowest map[string]*admin.Group) []web.Co
 		}
 	}
 	return []web.Column[*admin.Topic]{
-		{Title: "Name", Cell: func(t *admin.Topic) web.Cell { return web.Name(t.Name, web.TopicURL(t.Name)) }},
-		{Title: "Health", Cell: health},
-		{Title: "Partitions", Numeric: true, Minor: true, Cell: func(t *admin.Topic) web.Cell { return web.Count(len(t.Logs)) }},
-		{Title: "Replicas", Numeric: true, Minor: true, Cell: replicas},
-		{Title: "Records", Numeric: true, Minor: true, Cell: records},
-		{Title: "Size", Numeric: true, Minor: true, Cell: size},
-		{Title: "Records in", Numeric: true, Minor: true, Cell: func(t *admin.Topic) web.Cell {
+		{Name: "Name", Cell: func(t *admin.Topic) web.Cell { return web.Name(t.Name, web.TopicURL(t.Name)) }},
+		{Name: "Health", Cell: health},
+		{Name: "Partitions", Numeric: true, Minor: true, Cell: func(t *admin.Topic) web.Cell {
+			return web.Count(len(t.Logs))
+		}},
+		{Name: "Replicas", Numeric: true, Minor: true, Cell: replicas},
+		{Name: "Records", Numeric: true, Minor: true, Cell: records},
+		{Name: "Size", Numeric: true, Minor: true, Cell: size},
+		{Name: "Records in", Numeric: true, Minor: true, Cell: func(t *admin.Topic) web.Cell {
 			if trends == nil {
 				return web.None()
 			}
@@ -129,9 +131,9 @@ func listColumns(trends *admin.Trends, slowest map[string]*admin.Group) []web.Co
 			isPartial := slices.ContainsFunc(t.Logs, func(l admin.Log) bool { return l.Err != nil })
 			return lag.AtLeast(web.Measure(rate, text.Rounded(rate)+"/s"), isPartial)
 		}},
-		{Title: "Lag", Numeric: true, Cell: ofSlowest(lag.Records)},
-		{Title: "Time lag", Numeric: true, Minor: true, Unsorted: true, Cell: ofSlowest(lag.Age)},
-		{Title: "Retention", Minor: true, Unsorted: true, Cell: policy},
+		{Name: "Lag", Numeric: true, Cell: ofSlowest(lag.Records)},
+		{Name: "Time lag", Numeric: true, Minor: true, Unsorted: true, Cell: ofSlowest(lag.Age)},
+		{Name: "Retention", Minor: true, Unsorted: true, Cell: policy},
 	}
 }
 

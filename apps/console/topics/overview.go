@@ -107,12 +107,14 @@ func (t topic) groupTable(r *web.Request, trends *admin.Trends) *web.Table {
 	groups := slices.Clone(t.survey.Groups)
 	slices.SortStableFunc(groups, func(a, b *admin.Group) int { return int(min(max(b.Lag-a.Lag, -1), 1)) })
 	table := web.NewTable(r, "groups", groups, []web.Column[*admin.Group]{
-		{Title: "Group", Cell: func(g *admin.Group) web.Cell { return web.Name(g.Name, web.GroupURL(g.Name)) }},
-		{Title: "State", Cell: lag.State},
-		{Title: "Members", Numeric: true, Minor: true, Cell: lag.Members},
-		{Title: "Lag", Numeric: true, Cell: lag.Records},
-		{Title: "Time lag", Numeric: true, Minor: true, Unsorted: true, Cell: lag.Age},
-		{Title: "Trend of the group", Numeric: true, Minor: true, Cell: func(g *admin.Group) web.Cell { return lag.Trend(trends, g) }},
+		{Name: "Group", Cell: func(g *admin.Group) web.Cell { return web.Name(g.Name, web.GroupURL(g.Name)) }},
+		{Name: "State", Cell: lag.State},
+		{Name: "Members", Numeric: true, Minor: true, Cell: lag.Members},
+		{Name: "Lag", Numeric: true, Cell: lag.Records},
+		{Name: "Time lag", Numeric: true, Minor: true, Unsorted: true, Cell: lag.Age},
+		{Name: "Trend of the group", Numeric: true, Minor: true, Cell: func(g *admin.Group) web.Cell {
+			return lag.Trend(trends, g)
+		}},
 	}...).Titled("Groups that read it")
 	table.Empty = "No group that you may see reads this topic."
 	table.IsPartial = lag.MissingGroups(t.survey) != nil

@@ -27,18 +27,18 @@ func partitionsPage(r *web.Request) (*web.Page, error) {
 		page.Add(hotTable(r, traffic.Hot))
 	}
 	columns := []web.Column[*admin.Log]{
-		{Title: "Partition", Cell: func(l *admin.Log) web.Cell { return web.ID(l.Partition.Partition) }},
-		{Title: "Leader", Cell: leader},
-		{Title: "Replicas", Searched: true, Minor: true, Cell: replicaBadges},
-		{Title: "Start offset", Numeric: true, Minor: true,
+		{Name: "Partition", Cell: func(l *admin.Log) web.Cell { return web.ID(l.Partition.Partition) }},
+		{Name: "Leader", Cell: leader},
+		{Name: "Replicas", Searched: true, Minor: true, Cell: replicaBadges},
+		{Name: "Start offset", Numeric: true, Minor: true,
 			Cell: func(l *admin.Log) web.Cell { return known(l.Start, web.Count) }},
-		{Title: "End offset", Numeric: true, Minor: true,
+		{Name: "End offset", Numeric: true, Minor: true,
 			Cell: func(l *admin.Log) web.Cell { return known(l.End, web.Count) }},
-		{Title: "Records", Numeric: true, Cell: func(l *admin.Log) web.Cell { return known(l.Records(), web.Count) }},
-		{Title: "Size", Numeric: true, Minor: true, Cell: func(l *admin.Log) web.Cell {
+		{Name: "Records", Numeric: true, Cell: func(l *admin.Log) web.Cell { return known(l.Records(), web.Count) }},
+		{Name: "Size", Numeric: true, Minor: true, Cell: func(l *admin.Log) web.Cell {
 			return known(l.Size, func(n int64) web.Cell { return web.Bytes(n).WithBar(float64(n), float64(largest)) })
 		}},
-		{Title: "Bytes in", Numeric: true, Minor: true,
+		{Name: "Bytes in", Numeric: true, Minor: true,
 			Cell: func(l *admin.Log) web.Cell { return writtenCell(traffic, l) }},
 		{Numeric: true, Cell: t.partitionButtons},
 	}

@@ -103,12 +103,12 @@ func settingsPage(r *web.Request) (*web.Page, error) {
 		return page, nil
 	}
 	page.Add(web.NewTable(r, "settings", settings, []web.Column[setting]{
-		{Title: "Setting", Cell: func(s setting) web.Cell {
+		{Name: "Setting", Cell: func(s setting) web.Cell {
 			sentence, _, _ := strings.Cut(s.meaning, ". ")
 			return web.Name(s.name, "").WithNote(sentence)
 		}},
-		{Title: "Value", Searched: true, Cell: func(s setting) web.Cell { return valueCell(s.name, s.value) }},
-		{Title: "Source", Minor: true, Cell: func(s setting) web.Cell {
+		{Name: "Value", Searched: true, Cell: func(s setting) web.Cell { return valueCell(s.name, s.value) }},
+		{Name: "Source", Minor: true, Cell: func(s setting) web.Cell {
 			name, rank := s.origin()
 			if s.isOwn() {
 				return web.Badge(name, web.Info)

@@ -21,7 +21,7 @@ func remoteSize(t *admin.Topic) web.Cell { return total(t, remoteSizeOf, web.Byt
 
 // withTiers splits the column of sizes into one for each tier.
 func withTiers[T any](columns []web.Column[T], remote func(T) web.Cell) []web.Column[T] {
-	at := slices.IndexFunc(columns, func(c web.Column[T]) bool { return c.Title == "Size" })
-	columns[at].Title = "On disk"
-	return slices.Insert(columns, at+1, web.Column[T]{Title: "Remote size", Numeric: true, Minor: true, Cell: remote})
+	at := slices.IndexFunc(columns, func(c web.Column[T]) bool { return c.Name == "Size" })
+	columns[at].Name = "On disk"
+	return slices.Insert(columns, at+1, web.Column[T]{Name: "Remote size", Numeric: true, Minor: true, Cell: remote})
 }

@@ -113,10 +113,10 @@ func planTrim(r *web.Request) (*web.Change, error) {
 		places = append(places, fmt.Sprintf("%s/%d=%d", t.Name, c.partition, c.before))
 	}
 	table := web.NewTable(r, "partitions", cuts, []web.Column[cut]{
-		{Title: "Partition", Cell: func(c cut) web.Cell { return web.ID(c.partition) }},
-		{Title: "Current start offset", Numeric: true, Cell: func(c cut) web.Cell { return web.Count(c.start) }},
-		{Title: "New start offset", Numeric: true, Cell: func(c cut) web.Cell { return web.Count(c.before) }},
-		{Title: "Deleted", Numeric: true, Cell: func(c cut) web.Cell { return web.Count(c.before - c.start) }},
+		{Name: "Partition", Cell: func(c cut) web.Cell { return web.ID(c.partition) }},
+		{Name: "Current start offset", Numeric: true, Cell: func(c cut) web.Cell { return web.Count(c.start) }},
+		{Name: "New start offset", Numeric: true, Cell: func(c cut) web.Cell { return web.Count(c.before) }},
+		{Name: "Deleted", Numeric: true, Cell: func(c cut) web.Cell { return web.Count(c.before - c.start) }},
 	}...)
 	lead := "They are permanently deleted. Records that arrive meanwhile stay."
 	if spared > 0 {

@@ -32,22 +32,26 @@ func listPage(r *web.Request) (*web.Page, error) {
 	}
 	type column = web.Column[admin.Transaction]
 	table := web.NewTable(r, "transactions", list.Transactions,
-		column{Title: "Transactional ID", Cell: func(t admin.Transaction) web.Cell { return web.Name(t.ID, web.TransactionURL(t.ID)) }},
-		column{Title: "State", Searched: true, Cell: func(t admin.Transaction) web.Cell {
+		column{Name: "Transactional ID", Cell: func(t admin.Transaction) web.Cell {
+			return web.Name(t.ID, web.TransactionURL(t.ID))
+		}},
+		column{Name: "State", Searched: true, Cell: func(t admin.Transaction) web.Cell {
 			if hanging[t.Producer] {
 				return hangingBadge()
 			}
 			return stateBadge(t)
 		}},
-		column{Title: "Open for", Numeric: true, Cell: openFor},
-		column{Title: "Timeout", Numeric: true, Minor: true, Cell: func(t admin.Transaction) web.Cell { return web.Duration(t.Timeout()) }},
-		column{Title: "Partitions", Numeric: true, Minor: true, Cell: func(t admin.Transaction) web.Cell {
+		column{Name: "Open for", Numeric: true, Cell: openFor},
+		column{Name: "Timeout", Numeric: true, Minor: true, Cell: func(t admin.Transaction) web.Cell {
+			return web.Duration(t.Timeout())
+		}},
+		column{Name: "Partitions", Numeric: true, Minor: true, Cell: func(t admin.Transaction) web.Cell {
 			return web.Count(len(partitionRows(&t)))
 		}},
-		column{Title: "Producer", Numeric: true, Minor: true, Searched: true, Cell: func(t admin.Transaction) web.Cell {
+		column{Name: "Producer", Numeric: true, Minor: true, Searched: true, Cell: func(t admin.Transaction) web.Cell {
 			return web.ID(t.Producer)
 		}},
-		column{Title: "Coordinator", Numeric: true, Minor: true, Cell: coordinator},
+		column{Name: "Coordinator", Numeric: true, Minor: true, Cell: coordinator},
 	).Titled("Transactional IDs")
 	table.Empty = "There is no transactional ID that you may see. A producer makes one with the setting transactional.id."
 	table.IsPartial = list.IsPartial
@@ -100,10 +104,14 @@ func hangingTable(r *web.Request, parts []admin.TransactionPart) *web.Table {
 
 func partColumns() []web.Column[admin.TransactionPart] {
 	return []web.Column[admin.TransactionPart]{
-		{Title: "Partition", Cell: func(p admin.TransactionPart) web.Cell { return partitionName(p.Topic, p.Partition) }},
-		{Title: "Producer", Numeric: true, Searched: true, Cell: func(p admin.TransactionPart) web.Cell { return web.ID(p.Producer) }},
-		{Title: "First offset", Numeric: true, Minor: true, Cell: firstOffset},
-		{Title: "Last written", Minor: true, Cell: lastWritten},
+		{Name: "Partition", Cell: func(p admin.TransactionPart) web.Cell {
+			return partitionName(p.Topic, p.Partition)
+		}},
+		{Name: "Producer", Numeric: true, Searched: true, Cell: func(p admin.TransactionPart) web.Cell {
+			return web.ID(p.Producer)
+		}},
+		{Name: "First offset", Numeric: true, Minor: true, Cell: firstOffset},
+		{Name: "Last written", Minor: true, Cell: lastWritten},
 	}
 }
 

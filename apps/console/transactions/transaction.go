@@ -104,9 +104,9 @@ func partitionTable(r *web.Request, t *admin.Transaction) *web.Table {
 	}
 	type column = web.Column[partitionRow]
 	return web.NewTable(r, "partitions", partitionRows(t),
-		column{Title: "Partition", Cell: func(row partitionRow) web.Cell { return partitionName(row.topic, row.index) }},
-		column{Title: "First offset", Numeric: true, Cell: ofPart(firstOffset)},
-		column{Title: "Last written", Minor: true, Cell: ofPart(lastWritten)},
+		column{Name: "Partition", Cell: func(row partitionRow) web.Cell { return partitionName(row.topic, row.index) }},
+		column{Name: "First offset", Numeric: true, Cell: ofPart(firstOffset)},
+		column{Name: "Last written", Minor: true, Cell: ofPart(lastWritten)},
 	).Titled("Partitions")
 }
 

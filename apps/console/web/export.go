@@ -26,13 +26,13 @@ func exportTable(w http.ResponseWriter, page *Page, id string) error {
 	line := func(value func(column int) string) {
 		var values []string
 		for column, h := range t.heads {
-			if h.Title != "" {
+			if h.name != "" {
 				values = append(values, value(column))
 			}
 		}
 		_ = out.Write(values) // it fails only if the browser has left
 	}
-	line(func(column int) string { return t.heads[column].Title })
+	line(func(column int) string { return t.heads[column].name })
 	for _, row := range t.order {
 		line(func(column int) string {
 			c := t.cell(row, column)

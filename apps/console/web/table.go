@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -18,8 +19,11 @@ const (
 
 // Column is a column of a table with rows of type T.
 type Column[T any] struct {
-	// Title is empty for a column of buttons.
-	Title string
+	// Name is the heading in CSV files and the sort key in addresses. Scripts rely on it, so a
+	// released name never changes. It is empty for a column of buttons.
+	Name string
+	// Label is the heading on the page, by default Name.
+	Label string
 	Cell  func(T) Cell
 	// Numeric columns are aligned to the right, and sorted with the largest first.
 	Numeric bool
@@ -58,6 +62,7 @@ type Table struct {
 // tableHead is the head of a column. Sorted is the value of aria-sort.
 type tableHead struct {
 	Title, Class, URL, Sorted string
+	name                      string
 }
 
 // NewTable returns a table of rows, which keep their order until the user chooses another. id is a
@@ -70,7 +75,7 @@ func NewTable[T any](r *Request, id string, rows []T, columns ...Column[T]) *Tab
 		if i == 0 || c.Searched {
 			searched = append(searched, i)
 		}
-		t.heads = append(t.heads, t.newHead(c.Title, c.Numeric, c.Minor, c.Unsorted))
+		t.heads = append(t.heads, t.newHead(c.Name, c.Label, c.Numeric, c.Minor, c.Unsorted))
 	}
 	t.filter(searched)
 	t.sort()
@@ -95,18 +100,18 @@ func (t *Table) Shown() []int {
 
 func (t *Table) key(name string) string { return t.id + "." + name }
 
-func (t *Table) newHead(title string, numeric, minor, unsorted bool) tableHead {
-	h := tableHead{Title: title}
+func (t *Table) newHead(name, label string, numeric, minor, unsorted bool) tableHead {
+	h := tableHead{Title: cmp.Or(label, name), name: name}
 	if minor {
 		h.Class = "minor "
 	}
 	if numeric {
 		h.Class += "numeric"
 	}
-	if title == "" || unsorted {
+	if name == "" || unsorted {
 		return h
 	}
-	up := strings.ToLower(title)
+	up := strings.ToLower(name)
 	next := up
 	if numeric {
 		next = "-" + up

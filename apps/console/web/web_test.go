@@ -82,3 +82,14 @@ func TestALargeFormIsRefused(t *testing.T) {
 		t.Errorf("status %d:\n%s", w.Code, w.Body)
 	}
 }
+
+func TestALabelChangesOnlyThePage(t *testing.T) {
+	r := &Request{HTTP: httptest.NewRequest("GET", "/", nil)}
+	table := NewTable(r, "topics", []string{"a"},
+		Column[string]{Name: "Topic", Label: "Log", Unsorted: true, Cell: Text})
+	w := httptest.NewRecorder()
+	err := exportTable(w, &Page{Blocks: []Block{table}}, "topics")
+	if err != nil || w.Body.String() != "\ufeffTopic\na\n" || table.heads[0].Title != "Log" {
+		t.Errorf("the page has %q, and the file %q: %v", table.heads[0].Title, w.Body, err)
+	}
+}
