@@ -101,6 +101,27 @@ func TestChartRendersLogins(t *testing.T) {
 	}
 }
 
+func TestChartRendersLoginsFromASecret(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"TROUPE_SASL_ENABLED_MECHANISMS", "TROUPE_SSL_CLIENT_AUTH"} {
+		env := inline(t, "env: [{name: "+name+", valueFrom: {secretKeyRef: {name: logins, key: value}}}]")
+		all := render(t, chart, values("everything"), env)
+		contains(t, all["StatefulSet/troupe"], name+",valueFrom:")
+		contains(t, all["Deployment/troupe-connect"], ":9092")
+		omits(t, all["ConfigMap/troupe"], "allowed.users")
+		all = render(t, chart, values("everything"), env, inline(t, "config: {sasl.enabled.mechanisms: PLAIN}"))
+		contains(t, all["Deployment/troupe-connect"], ":9093")
+	}
+}
+
+func TestChartRendersWorkersClosedToScrapers(t *testing.T) {
+	t.Parallel()
+	contains(t, render(t, chart, values("everything"))["NetworkPolicy/troupe-connect"], "prometheus")
+	closed := render(t, chart, values("everything"), "--set=networkPolicy.scrapeWorkers=false")
+	omits(t, closed["NetworkPolicy/troupe-connect"], "prometheus")
+	contains(t, closed["NetworkPolicy/troupe"], "prometheus")
+}
+
 // TestChartRendersWithOldDefaults does what "helm upgrade --reuse-values" does.
 func TestChartRendersWithOldDefaults(t *testing.T) {
 	t.Parallel()

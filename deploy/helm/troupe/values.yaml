@@ -384,3 +384,5 @@ networkPolicy:
   clients: [{namespaceSelector: {matchLabels: {troupe-client: "true"}}}]
   # NetworkPolicy peers that may scrape metrics. Empty admits Prometheus by its label, with `serviceMonitor.enabled`.
   monitoring: []
+  # Let those peers scrape the workers too. That also lets them reach the workers' API, which has the same port.
+  scrapeWorkers: true

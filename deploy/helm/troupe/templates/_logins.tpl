@@ -15,12 +15,13 @@ name its image.
 {{/*
 The facts about logins, as JSON:
   given       the settings in the values, by troupe.settingKey
+  unknown     login settings whose values only the pod can read; the chart assumes their defaults
   isClosed    port 9092 would refuse the chart's pods, or give them no rights
   mechanisms  those of each listener with SASL
   settings    what the chart adds for all this
 */}}
 {{- define "troupe.logins" -}}
-{{- $v := .Values }}{{ $given := dict }}{{ $settings := dict }}{{ $takesCertificates := false -}}
+{{- $v := .Values }}{{ $given := dict }}{{ $unknown := list }}{{ $settings := dict }}{{ $takesCertificates := false -}}
 {{- range $name, $value := $v.config }}
   {{- if not (kindIs "invalid" $value) }}
     {{- $_ := set $given (include "troupe.settingKey" $name) (toString $value | trim) }}
@@ -30,9 +31,10 @@ The facts about logins, as JSON:
   {{- if regexMatch "^(TROUPE|KAFKA)_" .name }}
     {{- $key := include "troupe.settingKey" .name }}{{ $value := .value | default "" | toString | trim }}
     {{- if and (regexMatch "(enabled.mechanisms|ssl.client.auth)$" $key) (or .valueFrom (contains "$(" $value)) }}
-      {{- fail (printf "env: the chart must know the value of %s: set %s in config" .name $key) }}
+      {{- if not (hasKey $given $key) }}{{ $unknown = append $unknown $key }}{{ end }}
+    {{- else }}
+      {{- $_ := set $given $key $value }}
     {{- end }}
-    {{- $_ := set $given $key $value }}
   {{- end }}
 {{- end }}
 {{- $hasUserList := false }}
@@ -115,7 +117,7 @@ The facts about logins, as JSON:
 {{- end }}
 {{- dict "given" $given "settings" $settings "mechanisms" $mechanisms "hasLogins" $hasLogins "hasACLs" $hasACLs
   "isClosed" $isClosed "needsCertificate" $needsCertificate "takesCertificates" $takesCertificates
-  "copiesRegistry" $copiesRegistry "lackPlainUsers" $lackPlainUsers | toJson }}
+  "copiesRegistry" $copiesRegistry "lackPlainUsers" $lackPlainUsers "unknown" $unknown | toJson }}
 {{- end }}
 
 {{/* Not empty if the chart's pods log in. */}}

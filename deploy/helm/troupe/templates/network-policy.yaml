@@ -12,6 +12,8 @@
 {{- $workerScrapers = list (dict "podSelector" $pods "namespaceSelector" $namespace) }}
 {{- end }}
 {{- end }}
+{{- /* The value is missing after "helm upgrade --reuse-values". */}}
+{{- if eq (toString .Values.networkPolicy.scrapeWorkers) "false" }}{{ $workerScrapers = list }}{{ end }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 {{ include "troupe.metadata" (list . "" "node") }}
