@@ -26,7 +26,7 @@ func endsOf(img *image.Image, names []string) (all []protocol.MirrorEnd) {
 		for i, p := range t.Partitions {
 			if p.Mirror != nil && (t.Mirror.Promoted || p.Mirror.Limited) {
 				all = append(all, protocol.MirrorEnd{Topic: name, Partition: int32(i), Offset: p.Mirror.End,
-					SourceID: t.Mirror.SourceID})
+					SourceID: protocol.TopicID(t.Mirror.SourceID)})
 			}
 		}
 	}

@@ -22,6 +22,8 @@ const (
 	exitUsage  = 2
 	// exitIncompatible is for a schema that breaks readers.
 	exitIncompatible = 3
+	// exitNotReady is for a standby whose copy is equal, but which has gaps.
+	exitNotReady = 4
 )
 
 func main() { os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
@@ -59,6 +61,9 @@ func run(args []string, in io.Reader, out, problems io.Writer) int {
 	}
 	if errors.Is(err, errIncompatible) {
 		return exitIncompatible
+	}
+	if errors.Is(err, errNotReady) {
+		return exitNotReady
 	}
 	return exitFailed
 }

@@ -114,8 +114,9 @@ func (m *mirrorPromotion) printPromotion(result protocol.MirrorResult, dry bool)
 		p.Groups = notNull(p.Groups)
 		return m.printJSON(out, struct {
 			*protocol.MirrorPromotion
+			Ends []printedEnd         `json:"ends,omitempty"`
 			Gaps []protocol.MirrorGap `json:"gaps,omitempty"`
-		}{p, result.Gaps})
+		}{p, printedEnds(p.Ends), result.Gaps})
 	}
 	topics, groups := "Writable now:", "Moved, with their last offsets:"
 	if dry {

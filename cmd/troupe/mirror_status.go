@@ -13,6 +13,12 @@ import (
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
+// printedStatus is a mirror's status in the output of --json.
+type printedStatus struct {
+	protocol.MirrorStatus
+	Ends []printedEnd `json:"ends,omitempty"`
+}
+
 func newMirrorList() *cobra.Command {
 	var m mirrorCommand
 	return m.define(&cobra.Command{Use: "list", Short: "List the mirrors with their lag", Args: cobra.NoArgs, Example: "  troupe mirror list"},
@@ -21,7 +27,11 @@ func newMirrorList() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return m.print(m.c.OutOrStdout(), notNull(all), "MIRROR STATE SOURCE TOPICS LAG BEHIND TIME-LEFT PROBLEMS", func(row func(...any)) {
+			printed := make([]printedStatus, len(all))
+			for i, s := range all {
+				printed[i] = printedStatus{s, printedEnds(s.Ends)}
+			}
+			return m.print(m.c.OutOrStdout(), printed, "MIRROR STATE SOURCE TOPICS LAG BEHIND TIME-LEFT PROBLEMS", func(row func(...any)) {
 				for _, s := range all {
 					lag, behind := lagCells(s.MirrorLag, !s.HasEnded() && !s.At.IsZero())
 					row(s.Name, s.State, s.Source, len(s.Topics), lag, behind, cmp.Or(mirrors.TimeLeft(s), "-"), len(mirrors.Problems(s)))
@@ -46,7 +56,7 @@ LAG counts the source's offsets that cannot be read here yet. BEHIND is the time
 		case len(all) != 1 || all[0].Name != args[0]:
 			return fmt.Errorf("there is no mirror %s: 'troupe mirror list' shows all", args[0])
 		case m.json:
-			return m.printJSON(m.c.OutOrStdout(), all[0])
+			return m.printJSON(m.c.OutOrStdout(), printedStatus{all[0], printedEnds(all[0].Ends)})
 		}
 		return m.printStatus(all[0])
 	})
@@ -117,14 +127,21 @@ func lagCells(lag protocol.MirrorLag, isMeasured bool) (records, behind string) 
 	return text.Count(lag.LagRecords), text.Duration(lag.Behind())
 }
 
+const notReady = "the compared records are equal, but this cluster is not ready to take over"
+
+// errNotReady ends a command with exitNotReady.
+var errNotReady = errors.New(notReady)
+
 func newMirrorVerify() *cobra.Command {
 	var m mirrorCommand
 	var topics []string
+	var hasOwnCode bool
 	c := m.define(&cobra.Command{
 		Use: "verify NAME", Short: "Compare every record, the settings and the offsets of both sides", Args: cobra.ExactArgs(1),
 		Long: `Compare every record that both sides have, the partitions and settings of the topics, and the offsets of groups without members.
 It reads both clusters once, while the mirror keeps running. The exit code is 1 if anything differs,
-or if this cluster lacks something else to take over, such as a user or the settings of a group.`,
+or if this cluster lacks something else to take over, such as a user or the settings of a group.
+With --exit-code, it is 4 if the copy is equal but this cluster is not ready to take over.`,
 		Example: "  troupe mirror verify old\n  troupe mirror verify old --topic orders",
 	}, func(args []string) error {
 		result, err := m.run(m.c.Context(), protocol.MirrorJob{Op: protocol.MirrorVerify, Mirror: args[0], Topics: topics})
@@ -134,14 +151,20 @@ or if this cluster lacks something else to take over, such as a user or the sett
 		}
 		v, out := result.Verification, m.c.OutOrStdout()
 		v.Differences = notNull(v.Differences)
+		differences := withoutGaps(v.Differences, result.Gaps)
 		m.printf(out, "compared %s with %s, and %s: %s equal, %s not copied yet, %s\n", text.Plural(v.Topics, "topic"), text.Plural(v.Partitions, "partition"),
 			text.Plural(v.Groups, "group"), text.Plural(v.Records, "record"), text.Count(v.Behind), text.Plural(len(v.Differences), "difference"))
 		if !m.json {
-			m.printList("Differences:", withoutGaps(v.Differences, result.Gaps))
+			m.printList("Differences:", differences)
 		}
 		m.printGaps(result.Gaps)
-		if len(v.Differences) > 0 {
+		switch {
+		case len(differences) > 0:
 			err = errors.New("the copy differs from its source")
+		case len(v.Differences) > 0 && hasOwnCode:
+			err = errNotReady
+		case len(v.Differences) > 0:
+			err = errors.New(notReady)
 		}
 		return errors.Join(m.printJSON(out, struct {
 			*protocol.MirrorVerification
@@ -150,5 +173,6 @@ or if this cluster lacks something else to take over, such as a user or the sett
 	})
 	m.check = func() error { return refuseEmptyLists(c, "topic") }
 	c.Flags().StringSliceVar(&topics, "topic", nil, "compare only this `topic`, where * is a wildcard; may be repeated")
+	c.Flags().BoolVar(&hasOwnCode, "exit-code", false, "exit with 4 instead of 1 if the copy is equal but not ready to take over")
 	return c
 }

@@ -193,7 +193,7 @@ type MirrorEnd struct {
 	// Offset is the first that did not come from the source.
 	Offset int64 `json:"offset"`
 	// SourceID is the ID of the source's topic.
-	SourceID [16]byte `json:"source_id,omitzero"`
+	SourceID TopicID `json:"source_id,omitzero"`
 }
 
 // MirrorGap is something that the source's clients would miss on the standby.

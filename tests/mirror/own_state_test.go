@@ -26,6 +26,9 @@ func TestAnEmptyRegistryIsAGapForAValidatedTopic(t *testing.T) {
 	const gap = "this cluster has no schemas"
 	west.wantPrinted(strings.Join(west.mirror(east.region, "--exclude-topics", "_schemas").LeftBehind, " "), gap, true)
 	west.refused(gap, "mirror", "verify", "m")
+	west.refused("records are equal, but this cluster is not ready", "mirror", "verify", "m")
+	west.refused("exit status 1", "mirror", "verify", "m")
+	west.refused("exit status 4", "mirror", "verify", "m", "--exit-code")
 	west.call("PUT", "/config", `{"compatibility":"NONE"}`)
 	west.refused(gap, "mirror", "verify", "m")
 	west.copyFrom(east.url)
