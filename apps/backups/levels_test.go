@@ -22,3 +22,17 @@ func TestAPartialBackupNeedsLevel4(t *testing.T) {
 		h.create(CreateOptions{})
 	}
 }
+
+func TestARestoreAndItsDryRunNameUnknownSettings(t *testing.T) {
+	old := start(t)
+	old.CreateTopic("t", 1, "min.insync.racks=1")
+	old.write("t", "a")
+	old.create(CreateOptions{})
+	h := startAnother(t, embed.Set("feature.level.hold", "3"))
+	for _, isDry := range []bool{true, false} {
+		warnings := h.restore(old.store, RestoreOptions{DryRun: isDry}).Warnings
+		if !strings.Contains(fmt.Sprint(warnings), "t loses its min.insync.racks, which needs feature level 4") {
+			t.Errorf("dry run: %v, warnings: %q", isDry, warnings)
+		}
+	}
+}

@@ -153,8 +153,7 @@ func (r *restoration) missingSettings(saved, existing []backup.Config) (resource
 			has = existing[i].Values
 		}
 		for _, name := range missingValues(r, c.Values, has, cmp.Or(c.Name, "the cluster")) {
-			if needs := message.SettingLevel(name); needs >= message.Level5 && !r.cluster.HasLevel5 {
-				r.warnf("%s loses its %s, which needs feature level %d", cmp.Or(c.Name, "the cluster"), name, needs)
+			if r.leavesOut(message.ResourceKind(c.ResourceType), cmp.Or(c.Name, "the cluster"), name) {
 				continue
 			}
 			resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: new(c.Values[name])})

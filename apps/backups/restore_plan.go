@@ -196,11 +196,11 @@ func (r *restoration) topicSettings(name string, saved *backup.Topic) map[string
 		r.warnf("%s is not tiered any more, since the cluster has no %s", name, setting.RemoteURL)
 		drop("remote.", "local.retention.")
 	}
-	if !r.cluster.HasLevel5 {
-		if protocol.IsProtected(own) {
-			r.warnf("%s loses its %s, which needs feature level 5", name, protocol.DeletionProtection)
+	for _, key := range slices.Sorted(maps.Keys(own)) {
+		// nameOrigins has its own warning.
+		if key != protocol.OriginTopics && r.leavesOut(message.ResourceTopic, name, key) {
+			delete(own, key)
 		}
-		drop(protocol.DeletionProtection)
 	}
 	if name != saved.Name {
 		if config.IsStream(own) {

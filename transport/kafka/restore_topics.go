@@ -83,6 +83,7 @@ func (q restoreQuery) status(c stage.Context, query *restoring.Query) {
 			Retention: cut.DefaultRetention(q.Layers()), Topics: map[string]restoring.Existing{},
 			AllowsByDefault: q.Layers().Bool("allow.everyone.if.no.acl.found"), HasShareGroups: q.Image.Level() >= message.Level4}
 		cluster.HasLevel5 = q.Image.Level() >= message.Level5
+		cluster.Level = q.Image.Level()
 		if login := q.loginForController(c); login != nil && login.Token == "" && login.StoredKey == "" {
 			cluster.FirstAdministrator = login.User
 		}

@@ -156,6 +156,8 @@ type Cluster struct {
 	HasShareGroups bool `json:"has_share_groups,omitempty"`
 	// HasLevel5: it takes the settings and the share groups' state of that feature level.
 	HasLevel5 bool `json:"has_level5,omitempty"`
+	// Level is the feature level in force. Releases before 0.6.0 do not report it.
+	Level message.Level `json:"level,omitempty"`
 	// Topics are those that are not internal, by name.
 	Topics map[string]Existing `json:"topics"`
 }

@@ -1,0 +1,43 @@
+package backups
+
+import (
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
+)
+
+// closedScopes has the resources for which a cluster refuses unknown settings.
+var closedScopes = map[message.ResourceKind]setting.Scope{
+	message.ResourceTopic:         setting.OfTopic,
+	message.ResourceGroup:         setting.OfGroup,
+	message.ResourceClientMetrics: setting.OfMetrics,
+}
+
+// clusterLevel returns the feature level of the cluster that is restored into.
+func (r *restoration) clusterLevel() message.Level {
+	switch {
+	case r.cluster.Level != 0:
+		return r.cluster.Level
+	case r.cluster.HasLevel5:
+		return message.Level5
+	case r.cluster.HasShareGroups:
+		return message.Level4
+	}
+	return message.Level3 // the first level with restores
+}
+
+// leavesOut reports whether the cluster does not know a saved setting, and then warns of the loss.
+// A name that this program lacks is from a later release, so only a later cluster gets it.
+func (r *restoration) leavesOut(kind message.ResourceKind, owner, name string) bool {
+	needs := message.SettingLevel(name)
+	if needs > r.clusterLevel() {
+		r.warnf("%s loses its %s, which needs feature level %d", owner, name, needs)
+		return true
+	}
+	scope, isClosed := closedScopes[kind]
+	_, isListed := setting.Lookup(scope, name)
+	if !isClosed || isListed || needs > message.Level1 || r.clusterLevel() > message.NewestLevel {
+		return false
+	}
+	r.warnf("%s loses its %s, which this cluster does not know", owner, name)
+	return true
+}
