@@ -1,0 +1,25 @@
+# Wrong results of a release that this checkout does not repeat. The patterns are regular expressions
+# for the lines that the test prints. Keep them narrow: each excuses every line that it matches.
+
+- older: 795a08f9
+  script: mirrors
+  reason: The source's topic ID was printed as 16 numbers, which matched the ID in no other output.
+  patterns: ['> source_id: "list" became "text"$']
+
+- older: 795a08f9
+  script: chart
+  reason: The chart refused values that 0.4.0 installs.
+  patterns: ['chart -f secret-mechanisms.yaml > exit: 1 became 0$']
+
+- older: 795a08f9
+  script: queues
+  reason: An empty time header names no time, but its job became a dead letter, or blocked its key for good.
+  patterns:
+    - 'work (workers|audit|ordered|ranked) jobs > output: gained (delay|at|later)-empty delivery 1$'
+    - 'work ordered jobs > output: gained after-empty delivery 1$'
+    - 'consume dlq\.(workers|audit) .*: lost (delay|at|later)-empty$'
+
+- older: 795a08f9
+  script: queues
+  reason: A queue that obeyed any delay showed the maximum 0, which means that delays are off.
+  patterns: ['queue describe failing plain --json > output > 0 > 0 > settings > share\.delay\.max\.ms: "0" became "-1"$']
