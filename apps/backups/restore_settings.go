@@ -27,8 +27,8 @@ func (r *restoration) clusterLevel() message.Level {
 
 // leavesOut reports whether the cluster does not know a saved setting, and then warns of the loss.
 // A name that this program lacks is from a later release, so only a later cluster gets it.
-func (r *restoration) leavesOut(kind message.ResourceKind, owner, name string) bool {
-	needs := message.SettingLevel(name)
+func (r *restoration) leavesOut(kind message.ResourceKind, owner, name, value string) bool {
+	needs := message.Level(setting.ValueLevel(name, value))
 	if needs > r.clusterLevel() {
 		r.warnf("%s loses its %s, which needs feature level %d", owner, name, needs)
 		return true

@@ -33,3 +33,12 @@ func TestEachSettingIsRestoredOrNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestAValueCanBeNewerThanItsSetting(t *testing.T) {
+	r := &restoration{cluster: &restoring.Cluster{HasLevel5: true}}
+	for value, want := range map[string]bool{"1000": false, "-1": true} {
+		if got := r.leavesOut(message.ResourceGroup, "g", "share.delay.max.ms", value); got != want {
+			t.Errorf("%s is left out: %v", value, got)
+		}
+	}
+}
