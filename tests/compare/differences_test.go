@@ -41,7 +41,8 @@ func TestEveryLineAndTheirOrderCount(t *testing.T) {
 		"a b b c": "x: gained b",
 		"c a":     `x: lost b; x: the order ["a" "c"] became ["c" "a"]`,
 	} {
-		if got := strings.Join(Differences("x", Lines{"a", "b", "c"}, Lines(strings.Fields(newer))), "; "); got != want {
+		got := strings.Join(Differences("x", Lines{"a", "b", "c"}, Lines(strings.Fields(newer))), "; ")
+		if got != want {
 			t.Errorf("%s: got %q, want %q", newer, got, want)
 		}
 	}

@@ -2,7 +2,7 @@
 // are the last release and this checkout. It needs the history of git, PostgreSQL and Helm.
 //
 //	go test -tags integration ./tests/compare
-//	go test -tags integration ./tests/compare -run TestTwoBuilds/queues -older 073f6910 -newer 795a08f9
+//	go test -tags integration ./tests/compare -run Two -older 073f6910 -newer 795a08f9
 //
 // With -v -show, it prints every result. Releases come from the directory TROUPE_RELEASES, or else
 // from tests/releases/build.

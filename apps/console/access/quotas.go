@@ -65,12 +65,13 @@ func quotasTable(r *web.Request, quotas []security.Quota, mayChange bool) *web.T
 			continue
 		}
 		name := cmp.Or(limitColumns[l.Name], l.Name)
-		columns = append(columns, column{Name: name, Label: l.Title, Numeric: true, Cell: func(q security.Quota) web.Cell {
-			if value, set := q.Limits[l.Key]; set {
-				return web.Measure(value, l.Format(value))
-			}
-			return web.None()
-		}})
+		columns = append(columns, column{Name: name, Label: l.Title, Numeric: true,
+			Cell: func(q security.Quota) web.Cell {
+				if value, set := q.Limits[l.Key]; set {
+					return web.Measure(value, l.Format(value))
+				}
+				return web.None()
+			}})
 	}
 	if mayChange {
 		columns = append(columns, column{Cell: func(q security.Quota) web.Cell {
