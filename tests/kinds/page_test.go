@@ -3,7 +3,9 @@
 package kinds
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -21,11 +23,32 @@ A ✓ means that the workload kept its acknowledged work and could continue. ` +
 
 `
 
-// table has a run for each operation, with a runner for each kind.
+// table has a column for each operation, with a cell for each kind.
 type table struct {
 	kinds      []kind
 	operations []operation
-	runs       []*run
+	columns    [][]cell
+}
+
+// storedColumn reads an operation's cells from the page, so that the other operations can be
+// checked without running it. A cell that the page lacks has a failure.
+func storedColumn(page string, kinds []kind, operation string) (column []cell) {
+	restOfLine := func(start string) string {
+		_, rest, _ := strings.Cut(page, "\n"+start)
+		rest, _, _ = strings.Cut(rest, "\n")
+		return rest
+	}
+	at := slices.Index(strings.Split(restOfLine("| Workload |"), "|"), " "+operation+" ")
+	for _, k := range kinds {
+		c := cell{refusal: strings.TrimSuffix(restOfLine("- "+k.title+", "+operation+`: "`), `"`)}
+		if row := strings.Split(restOfLine("| "+k.title+" |"), "|"); at >= 0 && at < len(row) {
+			c.isUntried = row[at] == " not tried "
+		} else {
+			c.failure = errors.New("the page has no such cell")
+		}
+		column = append(column, c)
+	}
+	return column
 }
 
 // cells returns the table in Markdown, followed by the reasons of refusals.
@@ -38,8 +61,8 @@ func (t table) cells() string {
 	text.WriteString("\n|---|" + strings.Repeat(":-:|", len(t.operations)))
 	for row, k := range t.kinds {
 		fmt.Fprintf(&text, "\n| %s |", k.title)
-		for column, r := range t.runs {
-			switch c := r.runners[row].cell; {
+		for column, cells := range t.columns {
+			switch c := cells[row]; {
 			case c.failure != nil:
 				text.WriteString(" FAILS |")
 			case c.refusal != "":

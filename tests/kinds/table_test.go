@@ -38,19 +38,25 @@ func TestTable(t *testing.T) {
 			runs[i].perform(operations[i])
 		})
 	})
-	if slices.Contains(runs, nil) {
-		return // -run has left some out
+	page, err := os.ReadFile(pagePath)
+	must(t, err)
+	result := table{kinds, operations, make([][]cell, len(runs))}
+	for i, r := range runs {
+		if r == nil { // -run has left it out
+			result.columns[i] = storedColumn(string(page), kinds, operations[i].name)
+			continue
+		}
+		for _, w := range r.runners {
+			result.columns[i] = append(result.columns[i], w.cell)
+		}
 	}
-	result := table{kinds, operations, runs}
 	t.Log("\n" + result.cells())
-	if t.Failed() || *kindNames+*operationNames != "" {
-		return
-	}
-	if *update {
+	switch {
+	case t.Failed() || *kindNames+*operationNames != "":
+	case *update && !slices.Contains(runs, nil):
 		must(t, os.WriteFile(pagePath, []byte(result.page()), 0o644))
-	}
-	if page, err := os.ReadFile(pagePath); string(page) != result.page() {
-		t.Error(errors.Join(fmt.Errorf("%s is stale: run this test with -update", pagePath), err))
+	case string(page) != result.page():
+		t.Errorf("%s is stale: run the whole test with -update", pagePath)
 	}
 }
 
