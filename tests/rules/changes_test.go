@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -17,17 +18,24 @@ import (
 
 const (
 	// rulesSince is the last commit whose lines are exempt from the rules in this file.
-	rulesSince = "073f6910"
+	rulesSince = "795a08f9"
 	// codeColumns is the longest line of code. A tab counts as four columns.
 	codeColumns = 120
 	// longString is the length from which a string does not count towards its line.
 	longString = 40
 )
 
+// pronoun matches a comment with a pronoun in place of its noun, such as "Status returns that of a
+// connector". "Has that name" and "reports that it failed" are fine.
+var pronoun = regexp.MustCompile(`\b(returns?|has|have|holds|lists|counts|gets|sets|is|are) ` +
+	`(that (of|for|which)\b|those (of|for|which|that|whose|with|without|in|from)\b|(that|those)[.,:;])` +
+	`|\bof one (that|which|whose)\b`)
+
 // TestChangedLines checks the rules that hold only for new lines. It needs the history of git.
 func TestChangedLines(t *testing.T) {
 	enterRoot(t)
-	diff, err := exec.Command("git", "diff-index", "--patch", "--unified=0", rulesSince, "--", "*.go").CombinedOutput()
+	git := exec.Command("git", "diff-index", "--patch", "--unified=0", "--find-renames", rulesSince, "--", "*.go")
+	diff, err := git.CombinedOutput()
 	if err != nil {
 		t.Fatalf("this test needs a clone with the whole history: %v: %s", err, diff)
 	}
@@ -58,10 +66,21 @@ func TestFaultsOfChangedLines(t *testing.T) {
 		{"", "var a = b && c || d", "parentheses"},
 		{"", "var a = b || c && d", "parentheses"},
 		{"", "var a = b || (c && d)", ""},
+		{"", "// Status returns that of a connector.", "noun"},
+		{"", "// Topics has those that a connector has used.", "noun"},
+		{"", "// partition has the records of one that are not written yet.", "noun"},
+		{"", "// Topics returns\n// those of a connector.", "noun"},
+		{"// Status returns that of a connector.", "// Status returns that of a connector.", ""},
+		{"", "// No topic has that name, and Find returns those topics of one node.", ""},
+		{"", "var one = 1", "named one"},
+		{"", "func f(one int)", "named one"},
+		{"", "func f() { one := 1 }", "named one"},
+		{"", "func f() { for _, one := range all {} }", "named one"},
+		{"", "func f() { one = g(one) }", ""},
 	} {
 		source := "package p\nvar old = b && c || d\n" + c.added + "\n"
 		files := token.NewFileSet()
-		file, err := parser.ParseFile(files, "p.go", source, 0)
+		file, err := parser.ParseFile(files, "p.go", source, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -108,6 +127,11 @@ func lineFaults(source string, file *ast.File, files *token.FileSet, changed map
 	}
 	exempt := map[int]int{} // the longest of each line's long strings
 	ast.Inspect(file, func(n ast.Node) bool {
+		for _, name := range variablesOf(n) {
+			if name.Name == "one" {
+				report(files.Position(name.Pos()).Line, "a variable is named one: name it after what it holds")
+			}
+		}
 		switch n := n.(type) {
 		case *ast.BasicLit:
 			for i, part := range strings.Split(n.Value, "\n") {
@@ -124,10 +148,48 @@ func lineFaults(source string, file *ast.File, files *token.FileSet, changed map
 		}
 		return true
 	})
+	for _, group := range file.Comments {
+		checkNouns(group, files.Position(group.Pos()).Line, report)
+	}
 	for i, line := range lines {
 		if columnsOf(line)-exempt[i+1] > codeColumns {
 			report(i+1, fmt.Sprintf("the line has %d columns, more than %d", columnsOf(line), codeColumns))
 		}
 	}
 	return faults
+}
+
+// checkNouns reports each pronoun at the line where its phrase begins.
+func checkNouns(group *ast.CommentGroup, firstLine int, report func(line int, fault string)) {
+	text := ""
+	for _, c := range group.List {
+		text += strings.TrimSpace(strings.TrimPrefix(c.Text, "//")) + "\n"
+	}
+	for _, at := range pronoun.FindAllStringIndex(strings.ReplaceAll(text, "\n", " "), -1) {
+		fault := fmt.Sprintf("a comment has %q: name the noun", wordsOf(text[at[0]:at[1]]))
+		report(firstLine+strings.Count(text[:at[0]], "\n"), fault)
+	}
+}
+
+// variablesOf returns the variables, parameters and fields that a node declares.
+func variablesOf(n ast.Node) (names []*ast.Ident) {
+	var defined []ast.Expr
+	switch n := n.(type) {
+	case *ast.ValueSpec:
+		return n.Names
+	case *ast.Field:
+		return n.Names
+	case *ast.RangeStmt:
+		defined = []ast.Expr{n.Key, n.Value}
+	case *ast.AssignStmt:
+		if n.Tok == token.DEFINE {
+			defined = n.Lhs
+		}
+	}
+	for _, e := range defined {
+		if name, ok := e.(*ast.Ident); ok {
+			names = append(names, name)
+		}
+	}
+	return names
 }
