@@ -33,6 +33,8 @@ type simFlags struct {
 	mutants    bool
 	full       bool
 	mutant     string
+	part       int
+	parts      int
 	links      bool
 	tiers      bool
 	racks      bool
@@ -86,7 +88,9 @@ func newSim() *cobra.Command {
 	f.Uint64Var(&s.stride, "stride", 1, "with --work: from one seed to the next")
 	f.BoolVar(&s.untilFound, "until-found", false, "with --work: end with the first failure")
 	f.StringVar(&s.regression, "regression", "", "with --work: run this stored scenario")
-	for _, hidden := range []string{"work", "stride", "until-found", "regression"} {
+	f.IntVar(&s.part, "part", 0, "with --mutants: only this share of them, from 1")
+	f.IntVar(&s.parts, "parts", 0, "with --part: the number of shares")
+	for _, hidden := range []string{"work", "stride", "until-found", "regression", "part", "parts"} {
 		_ = f.MarkHidden(hidden) // it fails only for a flag that does not exist
 	}
 	return c
@@ -109,6 +113,8 @@ func (s *simFlags) run(c *cobra.Command, _ []string) error {
 		return usagef("--lasting has worlds of its own: give it without --queues, --racks, --links and --tiers")
 	case s.mutant != "" && !mutant.Exists(s.mutant):
 		return usagef("--mutant %s: there is no planted bug of that name; --mutants names them all", s.mutant)
+	case s.part > s.parts || (s.parts != 0 && s.part < 1):
+		return usagef("--part %d: it must be between 1 and --parts", s.part)
 	case s.plant != "" && !mutant.Exists(s.plant):
 		return usagef("--plant %s: there is no planted bug of that name; --mutants names them all", s.plant)
 	case f.Changed("seeds") && s.seeds == 0:
@@ -327,6 +333,8 @@ func (s *simFlags) runMutants(c *cobra.Command) error {
 		jobs = runtime.NumCPU()
 	}
 	h := mutant.Search{Command: []string{program, "sim", "--work"}, Seeds: mutantSeeds, Jobs: jobs, Full: s.full, Only: s.mutant}
+	h.Part = s.part
+	h.Parts = s.parts
 	if !s.full {
 		h.Longest = mutantTimeMax
 	}

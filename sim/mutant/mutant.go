@@ -434,6 +434,8 @@ type Search struct {
 	Full bool
 	// Only is the name of a single mutant; empty: all.
 	Only string
+	// Part, from 1, selects one of Parts equal shares of the mutants. If Parts is 0, all are tried.
+	Part, Parts int
 }
 
 // Run looks for each mutant until it is found. It calls each with every verdict, one at a time.
@@ -455,8 +457,9 @@ func (s Search) Run(ctx context.Context, each func(Verdict)) error {
 			}
 		})
 	}
-	for _, m := range All {
-		if s.Only == "" || s.Only == m.Name {
+	for i, m := range All {
+		isInPart := s.Parts == 0 || i%s.Parts == s.Part-1
+		if isInPart && (s.Only == "" || s.Only == m.Name) {
 			mutants <- m
 		}
 	}

@@ -75,7 +75,7 @@ def write_expected(path, old, head, got, seconds, first):
 
 def run_suite(root, name, args):
     cache = cache_dir()
-    log_path = cache / "logs" / f"{name}.log"
+    log_path = cache / "logs" / f"{name}-{args.bootstrap.rpartition(':')[2]}.log"
     log_path.parent.mkdir(exist_ok=True)
     work = tempfile.mkdtemp(prefix=f"troupe-{name}-")
     env = dict(
