@@ -1,90 +1,50 @@
-// Command ci runs "go test" as CI needs it. It prints the elapsed and the CPU time of each package
-// and of its link, fails for a skip that is not listed, and lists the tests that were only late.
+// Command ci plans and runs the jobs of CI; ".ci/run --help" describes that. table.go has the jobs,
+// and plan.go chooses the gate's share of them.
 //
-//	go run ./tests/ci -- ./...
-//	go run ./tests/ci -skips .ci/skips -late late.txt -- -tags integration ./tests/faults
-//	go run ./tests/ci -repeat late.txt -- -tags integration
+// It also runs "go test" by itself, and prints the elapsed and the CPU time of each package and
+// of its link:
+//
+//	go run ./tests/ci -- -tags integration ./tests/faults
 package main
 
 import (
+	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
+	"os/signal"
+	"regexp"
+	"syscall"
 )
 
 const module = "github.com/troupe-broker/troupe"
 
-var (
-	skipsFile  = flag.String("skips", "", "fail for a skip that this `file` does not allow")
-	lateFile   = flag.String("late", "", "add to this `file` the tests whose only fault was a limit of real time")
-	repeatFile = flag.String("repeat", "", "run the tests of this `file` from -late, and hold their limits")
-	testsFile  = flag.String("tests", "", "add each test's result and elapsed time to this `file`")
-	isWrapper  = flag.Bool("exec", false, "run a test binary for go test, and print its CPU time")
-)
+var errUsage = errors.New("see .ci/run --help")
 
 func main() {
-	flag.Parse()
-	run := goTest
+	err := dispatch(os.Args[1:])
+	if err == nil {
+		return
+	}
+	fmt.Fprintln(os.Stderr, err)
+	if errors.Is(err, errUsage) {
+		os.Exit(2)
+	}
+	os.Exit(1)
+}
+
+func dispatch(args []string) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
 	switch {
-	case *isWrapper:
-		run = measure
-	case *repeatFile != "":
-		run = repeatLate
-	}
-	if err := run(flag.Args()); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-}
-
-// goTest runs go test once with these arguments.
-func goTest(args []string) error {
-	allowed, err := readSkips(*skipsFile)
-	if err != nil {
+	case len(args) == 0:
+	case args[0] == "jobs":
+		return runJobs(ctx, os.Stdout, table(), args[1:])
+	case args[0] == "exec":
+		return measure(args[1:])
+	case args[0] == "--":
+		_, err := (&shell{out: os.Stdout}).goTest(ctx, regexp.MustCompile(""), args[1:])
 		return err
 	}
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	work, err := os.MkdirTemp("", "troupe-ci-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(work)
-	graph := filepath.Join(work, "actions.json")
-
-	cmd := exec.Command("go", "test", "-json", "-count=1", "-debug-actiongraph", graph, "-exec", `"`+self+`" -exec`)
-	cmd.Args = append(cmd.Args, args...)
-	cmd.Stderr = os.Stderr
-	events, err := cmd.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	all := newResults(allowed)
-	return errors.Join(all.read(events), cmd.Wait(), printTimes(all.packages, graph), all.conclude(),
-		appendLines(*lateFile, all.late), appendLines(*testsFile, all.tests))
-}
-
-// appendLines adds lines to a file, unless its name is empty.
-func appendLines(name string, lines []string) error {
-	if name == "" {
-		return nil
-	}
-	file, err := os.OpenFile(name, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		return err
-	}
-	for _, line := range lines {
-		if _, err := fmt.Fprintln(file, line); err != nil {
-			return errors.Join(err, file.Close())
-		}
-	}
-	return file.Close()
+	return errUsage
 }

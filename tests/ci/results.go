@@ -23,12 +23,17 @@ type event struct {
 
 // results follows the events of one go test, and prints what has gone wrong.
 type results struct {
+	out          io.Writer
 	allowedSkips *regexp.Regexp
 	packages     map[string]*packageRun
 	// late has "FOLDER TEST" for each top-level test that has passed, but missed a time limit.
 	late []string
-	// tests has a line for each top-level test that has ended.
-	tests                   []string
+	// tests has a line for each test and subtest that has taken a second or more.
+	tests []string
+	// ended has "FOLDER TEST" for each test that has a result and was not left to another tier.
+	ended map[string]bool
+	// deepest is the greatest number of slashes in the name of a test that has passed.
+	deepest                 int
 	passed, failed, skipped int
 }
 
@@ -47,8 +52,8 @@ type testRun struct {
 	isLong bool
 }
 
-func newResults(allowedSkips *regexp.Regexp) *results {
-	return &results{allowedSkips: allowedSkips, packages: map[string]*packageRun{}}
+func newResults(out io.Writer, allowedSkips *regexp.Regexp) *results {
+	return &results{out: out, allowedSkips: allowedSkips, packages: map[string]*packageRun{}, ended: map[string]bool{}}
 }
 
 func (p *packageRun) test(name string) *testRun {
@@ -77,7 +82,7 @@ func (r *results) read(events io.ReadCloser) error {
 
 func (r *results) apply(e event) {
 	if e.Package == "" {
-		fmt.Print(e.Output) // of the compiler
+		fmt.Fprint(r.out, e.Output) // of the compiler
 		return
 	}
 	folder := folderOf(e.Package)
@@ -93,10 +98,10 @@ func (r *results) apply(e event) {
 		}
 		p.test(e.Test).output.WriteString(e.Output)
 	case "attr":
-		p.noteAttribute(folder, e)
+		r.noteAttribute(p, folder, e)
 	case "pass", "fail", "skip":
 		if e.Test == "" {
-			p.end(folder, e)
+			r.endPackage(p, folder, e)
 			return
 		}
 		r.endTest(folder+" "+e.Test, p.test(e.Test), e)
@@ -104,56 +109,58 @@ func (r *results) apply(e event) {
 	}
 }
 
-func (p *packageRun) noteAttribute(folder string, e event) {
+func (r *results) noteAttribute(p *packageRun, folder string, e event) {
 	switch e.Key {
 	case long.Late:
 		top, _, _ := strings.Cut(e.Test, "/")
 		p.test(top).isLate = true
-		fmt.Printf("--- LATE: %s %s: %s\n", folder, e.Test, e.Value)
+		fmt.Fprintf(r.out, "--- LATE: %s %s: %s\n", folder, e.Test, e.Value)
 	case long.Tier:
 		p.test(e.Test).isLong = true
 	}
 }
 
-// end prints a package's result. After a panic or a timeout, the tests that have not ended have the
-// cause in their output.
-func (p *packageRun) end(folder string, e event) {
+// endPackage prints a package's result. After a panic or a timeout, the tests that have not ended
+// have the cause in their output.
+func (r *results) endPackage(p *packageRun, folder string, e event) {
 	p.result = e.Action
 	p.times.elapsed = e.Elapsed
 	switch e.Action {
 	case "pass":
-		fmt.Printf("ok  \t%s\t%.3fs\n", folder, e.Elapsed)
+		fmt.Fprintf(r.out, "ok  \t%s\t%.3fs\n", folder, e.Elapsed)
 	case "fail":
 		for _, name := range slices.Backward(slices.Sorted(maps.Keys(p.open))) {
-			fmt.Print(p.open[name].output.String())
+			fmt.Fprint(r.out, p.open[name].output.String())
 		}
 	}
 }
 
 func (r *results) endTest(name string, test *testRun, e event) {
-	if !strings.Contains(e.Test, "/") {
-		r.tests = append(r.tests, fmt.Sprintf("%s %s %.2f", name, e.Action, e.Elapsed))
+	if e.Elapsed >= 1 {
+		r.tests = append(r.tests, fmt.Sprintf("%8.1f  %s", e.Elapsed, name))
 	}
+	r.ended[name] = !test.isLong
 	switch {
 	case e.Action == "pass":
 		r.passed++
+		r.deepest = max(r.deepest, strings.Count(e.Test, "/"))
 		if test.isLate {
 			r.late = append(r.late, name)
 		}
 	case e.Action == "fail":
 		r.failed++
-		fmt.Print(test.output.String())
+		fmt.Fprint(r.out, test.output.String())
 	case test.isLong || r.allowedSkips.MatchString(name):
 		r.skipped++
 	default:
 		r.failed++
-		fmt.Printf("%s--- FAIL: %s: this skip is not listed in %s\n", &test.output, name, *skipsFile)
+		fmt.Fprintf(r.out, "%s--- FAIL: %s: this skip is not listed in %s\n", &test.output, name, skipsFile)
 	}
 }
 
 // conclude prints the counts. A run without any test fails too: its pattern is probably outdated.
 func (r *results) conclude() error {
-	fmt.Printf("%d passed, %d failed, %d skipped\n", r.passed, r.failed, r.skipped)
+	fmt.Fprintf(r.out, "%d passed, %d failed, %d skipped\n", r.passed, r.failed, r.skipped)
 	switch {
 	case r.failed > 0:
 		return errors.New("tests have failed")

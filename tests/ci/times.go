@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"os/exec"
@@ -59,17 +60,17 @@ func readBuildTimes(graph string) (map[buildStep]times, error) {
 }
 
 // printTimes prints a row for each package with tests, the slowest first.
-func printTimes(packages map[string]*packageRun, graph string) error {
+func printTimes(out io.Writer, packages map[string]*packageRun, graph string) error {
 	built, err := readBuildTimes(graph)
 	if err != nil {
 		return err
 	}
 	row := func(run times, folder string) {
-		fmt.Printf("%v %v %v  %s\n", run, built[buildStep{"link", folder}], built[buildStep{"build", folder}],
+		fmt.Fprintf(out, "%v %v %v  %s\n", run, built[buildStep{"link", folder}], built[buildStep{"build", folder}],
 			cmp.Or(folder, "all, with the packages that they import"))
 	}
 	slowestFirst := func(a, b string) int { return cmp.Compare(packages[b].times.elapsed, packages[a].times.elapsed) }
-	fmt.Println("     run     CPU     link     CPU  compile     CPU  (seconds)")
+	fmt.Fprintln(out, "     run     CPU     link     CPU  compile     CPU  (seconds)")
 	var sum times
 	for _, folder := range slices.SortedFunc(maps.Keys(packages), slowestFirst) {
 		if p := packages[folder]; p.result != "skip" {

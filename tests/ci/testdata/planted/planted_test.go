@@ -11,10 +11,10 @@ import (
 
 func TestSound(t *testing.T) {}
 
-// TestPlanted has the faults that a variable names.
+// TestPlanted has the faults that PLANTED names, and in the second try those of PLANTED1.
 func TestPlanted(t *testing.T) {
 	t.Run("round", func(t *testing.T) {
-		for fault := range strings.FieldsSeq(os.Getenv("PLANTED")) {
+		for fault := range strings.FieldsSeq(os.Getenv("PLANTED" + os.Getenv("TROUPE_ALONE"))) {
 			switch fault {
 			case "late":
 				long.Within(t, "the failover", 2*time.Second, time.Second)

@@ -1,0 +1,364 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// table returns all jobs. A test belongs to the first job that matches it, so a package's special
+// jobs stand before the job for its remaining tests.
+func table() []*job {
+	return slices.Concat(setupJobs(), fixedJobs(), brokerJobs(), operationJobs(), clientJobs(), connectorJobs(),
+		deployJobs(), simulatorJobs(), raceJobs(), suiteJobs())
+}
+
+// Folders that several jobs watch.
+const (
+	broker  = "actors persistence "
+	ports   = "transport node "
+	clients = "sdk internal "
+	workers = "apps/connect sdk/connect "
+)
+
+const (
+	allRounds   = "TROUPE_FULL=all"
+	allReleases = "0.1.0 0.2.0 0.3.0 0.4.0 0.5.0"
+)
+
+// setupJobs have the times that they take after a change of the broker. Installed tools and built
+// releases take none. Compilers take two lanes, so that no package is compiled twice at once.
+func setupJobs() []*job {
+	const install = `flock "$BIN" ` // package managers do not run side by side
+	compile := func(v variant) string { return "go build '" + strings.Join(buildFlags[v], "' '") + "' " }
+	jobs := []*job{
+		{name: "base/build", script: `go build -o "$BIN/" ./cmd/troupe`, lanes: 2, usual: times{120, 200}},
+		{name: "base/tools", script: install + ".ci/install base"},
+		{name: "web", script: install + ".ci/web-tools"},
+		{name: "deploy", script: install + ".ci/deploy-tools"},
+		{name: "docs", script: install + ".ci/docs-tools"},
+		{name: "frameworks", script: install + ".ci/docs-tools all"},
+		{name: "s3", script: install + ".ci/connect-tools",
+			callers: "servers.StartS3 servers.StartS3WithKMS servers.StartGarage servers.Python"},
+		{name: "mysqld", script: install + ".ci/mysql-tools", callers: "servers.StartMySQL servers.StartMariaDB"},
+		{name: "clouds", script: install + ".ci/store-tools", callers: "servers.StartAzure servers.StartGCS"},
+		{name: "catalog", script: install + ".ci/iceberg-tools", callers: "servers.StartIceberg"},
+		{name: "debezium", script: install + ".ci/debezium", callers: "servers.DebeziumPlugins"},
+		{name: "librdkafka-c", script: install + suite + "librdkafka-c -k ^0001", usual: times{10, 5}},
+		{name: "0.1.0", script: "tests/releases/build bc3b64f", lanes: 2},
+		{name: "0.2.0", script: "tests/releases/build 2bc27bd", lanes: 2},
+		{name: "0.3.0", script: "tests/releases/build 35025f38", lanes: 2},
+		{name: "0.4.0", script: "tests/releases/build 073f6910", lanes: 2},
+		{name: "0.5.0", script: "tests/releases/build 795a08f9", lanes: 2},
+		{name: "race-build", script: compile(race) + `-o "$BIN/race/" ./cmd/troupe`, lanes: 2, usual: times{120, 200}},
+		{name: "synctests-build", script: compile(synctests) + "./sdk/chaos ./sdk/streams ./apps/mirror",
+			lanes: 2, usual: times{30, 50}},
+		{name: "bugs-build", script: sim + "--mutant ack-before-sync", lanes: 2, usual: times{120, 200}},
+	}
+	for _, j := range jobs {
+		j.role = setup
+		if !isWithin(j.name, "base") {
+			j.needs = "base/build base/tools"
+		}
+	}
+	return jobs
+}
+
+// fixedJobs are in every gate: linters, the README's test command, and the core.
+func fixedJobs() []*job {
+	jobs := []*job{
+		// "./..." does not reach into another module.
+		{name: "tools/load", packages: "tests/peers/load", script: "go -C tests/peers/load test -count=1 ./..."},
+		{name: "quick", packages: "./...", isQuick: true, skip: "InTime$|MirrorBugsAreFound", lanes: 3,
+			usual: times{300, 560}},
+		{name: "lint/format", script: ".ci/lint format", needs: "web"},
+		{name: "lint/vet", script: ".ci/lint vet", lanes: 2, usual: times{120, 200}},
+		{name: "lint/staticcheck", script: ".ci/lint staticcheck", lanes: 2, usual: times{180, 300}},
+		{name: "lint/systems", script: ".ci/release --check"},
+		{name: "lint/rules", packages: "tests/rules"},
+		{name: "core/kills", packages: "tests/chain"},
+		{name: "core/releases", packages: "tests/releases"},
+		{name: "core/upgrade", packages: "tests/upgrade", run: "TestHeldClusterReturns", subtests: "795a08f9",
+			needs: "0.5.0"},
+		{name: "core/rights", packages: "tests/rights"},
+		{name: "core/node", script: sim + "--seeds " + amount("200", "20000")},
+		{name: "core/cluster", script: sim + "--nodes 3 --seeds " + amount("40", "2000")},
+	}
+	for _, j := range jobs {
+		j.role = fixed
+	}
+	return jobs
+}
+
+func brokerJobs() []*job {
+	const longFaults = "TROUPE_FAULTS=long"
+	return slices.Concat(
+		group(job{name: "timed", run: "InTime$", watches: broker, lanes: 2},
+			job{name: "long-faults", packages: "tests/faults", run: "ClusterRecoversInTime", env: longFaults,
+				subtests: "./(SIGSTOP-for-30-s|full-disks-of-two-of-three)"},
+			job{name: "recovery", packages: "tests/faults", run: "ClusterRecoversInTime"},
+			job{name: "lasting", packages: "tests/faults", run: "LastingFaultsInTime"},
+			job{name: "rest", packages: "actors/... tests/apply tests/balance tests/faults tests/queues tests/streams"}),
+		group(job{name: "faults", packages: "tests/faults", watches: broker},
+			job{name: "racks", run: "Rack"},
+			job{name: "disks", run: "Disk|Full"},
+			job{name: "overload", run: "Overload", env: longFaults, flags: "-overload.for " + amount("30s", "20m"), lanes: 3},
+			job{name: "rest"}),
+		group(job{name: "broker"},
+			job{name: "actors", packages: "actors/... transport/..."},
+			job{name: "node", packages: "node/...", watches: "transport"},
+			job{name: "stores", packages: "persistence/objstore/..."},
+			job{name: "claims", packages: "tests/claims tests/differential", watches: "transport/kafka"},
+			job{name: "clients", packages: "tests/exchange tests/telemetry", watches: "transport/kafka"},
+			job{name: "groups", packages: "tests/groups", watches: "actors/coordinator"},
+			job{name: "queues", packages: "tests/queues", watches: "actors/share actors/coordinator"},
+			job{name: "jetstream", packages: "tests/jetstream", watches: "actors/jetstream transport/nats"},
+			job{name: "nats", packages: "tests/streams", watches: "actors/jetstream transport/nats"}),
+		group(job{name: "storage", packages: "tests/storage", watches: "actors/tier persistence apps/backups"},
+			job{name: "soak", run: "KillsUnderLoad", subtests: "minio", flags: "-soak " + amount("10s", "2m")},
+			job{name: "kills", run: "KillsUnderLoad|BackupsOn"},
+			job{name: "rest"}),
+	)
+}
+
+func operationJobs() []*job {
+	kinds := job{name: "kinds", packages: "tests/kinds", watches: broker + "apps", needs: "0.5.0"}
+	var operations []job
+	for name := range strings.FieldsSeq("balance disk rack partitions recreate restore promotion failover pause upgrade rollback") {
+		operations = append(operations, job{name: name, run: "TestTable", subtests: "^" + name + "$"})
+	}
+	return slices.Concat(
+		group(kinds, operations...),
+		group(kinds, job{name: "sequences", run: "Sequences", flags: "-seeds " + amount("1", "50")}, job{name: "rest"}),
+		group(job{name: "upgrade", packages: "tests/upgrade", watches: broker, needs: allReleases},
+			job{name: "rollback", run: "HeldCluster"},
+			job{name: "commands", run: "ReleasedCommands|WaitForAllNodes"},
+			job{name: "rolling", run: "TestUpgrade"},
+			job{name: "rest"}),
+		group(job{name: "mirror", packages: "tests/mirror", watches: "apps/mirror"},
+			job{name: "known", run: `TestM\d`},
+			job{name: "rest"},
+			job{name: "state", packages: "tests/mirrorstate"}),
+		group(job{name: "fromkafka", packages: "tests/fromkafka", watches: "apps/mirror", env: allRounds},
+			job{name: "three", run: "ThreeBrokers"},
+			job{name: "back", run: "WayBack|Oldest"},
+			job{name: "rest"}),
+		group(job{name: "operations"},
+			job{name: "commands", packages: "cmd/..."},
+			job{name: "apply", packages: "tests/apply", watches: "apps/apply apps/manifest apps/security"},
+			job{name: "backups", packages: "apps/backups"},
+			job{name: "balance", packages: "tests/balance", watches: "sdk/admin internal/placement"},
+			job{name: "doctor", packages: "tests/doctor", watches: "sdk/admin"},
+			job{name: "restore", packages: "tests/restore", watches: broker + "node/recovery"}),
+		group(job{name: "console", watches: "apps/console", needs: "web"},
+			job{name: "browser", packages: "tests/console", lanes: 2},
+			job{name: "records", packages: "apps/console/..."}),
+	)
+}
+
+func clientJobs() []*job {
+	return slices.Concat(
+		group(job{name: "sdk", watches: clients},
+			job{name: "client", packages: "sdk tests/sdk"},
+			job{name: "admin", packages: "sdk/admin"},
+			job{name: "embedded", packages: "sdk/chaos sdk/embed"},
+			job{name: "internal", packages: "internal/..."},
+			job{name: "codecs", packages: "tests/codecs", watches: "sdk/schema internal/format internal/registry"},
+			job{name: "examples", packages: "examples/..."},
+			job{name: "released-examples", script: "tests/releases/examples"}),
+		group(job{name: "streams", packages: "sdk/streams", watches: "sdk/streams"},
+			job{name: "a-f", run: "^Test[A-F]"},
+			job{name: "g-p", run: "^Test[G-P]"},
+			job{name: "rest"},
+			job{name: "replay", packages: "tests/replay"},
+			job{name: "topologies", packages: "tests/topologies tests/manual/streams tests/bench/nexmark"},
+			job{name: "tutorials", packages: "tests/tutorials"}),
+	)
+}
+
+func connectorJobs() []*job {
+	const (
+		capture = "apps/connect/capture apps/connect/cdc apps/connect/tablestatus "
+		sink    = "apps/connect/dbsink apps/connect/jdbc apps/connect/polling apps/connect/cdc apps/connect/tabular "
+		runtime = "apps/connect/task apps/connect/state apps/connect/plan apps/connect/member "
+	)
+	return slices.Concat(
+		group(job{name: "postgres", watches: workers + "apps/connect/postgres"},
+			job{name: "capture", packages: "apps/connect/postgres/capture", watches: capture},
+			job{name: "sink", packages: "apps/connect/postgres/...", watches: sink}),
+		group(job{name: "mysql", watches: workers + "apps/connect/mysql"},
+			job{name: "stream", packages: "apps/connect/mysql/capture", run: "TestStream", watches: capture},
+			job{name: "capture", packages: "apps/connect/mysql/capture", watches: capture},
+			job{name: "sink", packages: "apps/connect/mysql/sink apps/connect/mysql/dialect", watches: sink},
+			job{name: "rest", packages: "apps/connect/mysql/..."}),
+		group(job{name: "iceberg", watches: workers},
+			job{name: "sink", packages: "apps/connect/iceberg", watches: "apps/connect/tabular"},
+			job{name: "rest", packages: "apps/connect/iceberg/..."}),
+		group(job{name: "connect", watches: workers},
+			job{name: "objects", packages: "apps/connect/objects/..."},
+			job{name: "files", packages: "apps/connect/files apps/connect/web"},
+			job{name: "worker", packages: "sdk/connect/... apps/connect/rest", watches: runtime}),
+		group(job{name: "pipelines", packages: "tests/connect", watches: workers},
+			job{name: "debezium", run: "EqualDebeziums", watches: capture},
+			job{name: "takeover", run: "Takeover", watches: "apps/connect/takeover"},
+			job{name: "failover", run: "Failover", env: allRounds},
+			job{name: "restore", run: "AfterARestore|EndBeforeTheirOffsets", env: allRounds},
+			job{name: "memory", run: "PollingMemory", env: allRounds},
+			job{name: "iceberg", run: "Iceberg|ToAQuery|SecondWriter", watches: "apps/connect/iceberg"},
+			job{name: "mysql", run: "MySQL", watches: "apps/connect/mysql"},
+			job{name: "postgres", run: "Killed|ToABucket", watches: runtime + "apps/connect/postgres"},
+			job{name: "rest", needs: "0.3.0"}),
+	)
+}
+
+func deployJobs() []*job {
+	const upgrades = "ChartUpgradesFromRelease"
+	manual := job{name: "manual", packages: "tests/manual", watches: "docs README.md cmd", needs: "docs web"}
+	pages := func(name, pattern string) job { return job{name: name, run: "DocumentedCommands", subtests: pattern} }
+	frameworks := manual
+	frameworks.needs = "frameworks"
+	frameworks.env = allRounds
+	frameworks.watches = "docs/flink.md docs/spark.md docs/spring-boot.md"
+	return slices.Concat(
+		group(job{name: "chart", packages: "tests/packages", watches: "deploy apps/kubernetes", needs: "deploy", env: allRounds},
+			job{name: "applies", run: "ChartApplies"},
+			job{name: "logins", run: "ChartLogins"},
+			job{name: "stores", run: "ChartStores"},
+			job{name: "life", run: "ChartLife$"},
+			job{name: "everything", run: "ChartLifeWithEverything"},
+			job{name: "growth", run: "ChartGrows"},
+			job{name: "volumes", run: "ChartReplaces"},
+			job{name: "quorum", run: "ChartRecoversQuorum"},
+			job{name: "founders", run: "ChartRecoversWithout"},
+			job{name: "restore-cluster", run: "ChartRestoresCluster"},
+			job{name: "restore-topics", run: "ChartRestoresTopics"},
+			job{name: "upgrade-oauth", run: upgrades, subtests: "oauth", needs: "0.4.0"},
+			job{name: "upgrade-mtls", run: upgrades, subtests: "mtls", needs: "0.4.0"},
+			job{name: "upgrade", run: upgrades, needs: "0.4.0 0.5.0"},
+			job{name: "rest", run: "TestChart", watches: "deploy/helm"}),
+		group(frameworks, pages("flink", "^flink"), pages("spark", "^spark"), pages("spring", "^spring-boot"),
+			pages("testing", "^testing-(java|python)")),
+		group(manual, pages("a-c", "^[a-c]"), pages("d-m", "^[d-m]"), pages("n-z", "^[n-z]"), job{name: "rest"}),
+		[]*job{
+			{name: "packages", packages: "tests/packages", watches: "deploy apps/health .ci/release", needs: "deploy"},
+			{name: "tools/ci", packages: "tests/ci", watches: ".ci"},
+			{name: "tools/bench", packages: "tests/bench/... tests/peers/... tests/wire"},
+		},
+	)
+}
+
+const sim = `"$BIN/troupe" sim --jobs 1 `
+
+func simulatorJobs() []*job {
+	replay := "go test -count=1 -vet=off " + buildFlags[synctests][0]
+	return slices.Concat(
+		group(job{name: "sim", watches: broker + "sim"},
+			job{name: "racks", script: sim + "--racks --seeds " + amount("20", "1000")},
+			job{name: "queues", script: sim + "--queues --seeds " + amount("100", "5000"), watches: "actors/share"},
+			job{name: "lasting", script: sim + "--lasting --seeds " + amount("60", "2000")},
+			job{name: "stories", packages: "sim/story"},
+			job{name: "stored", packages: "sim"}),
+		inParts(6, job{name: "bugs", script: sim + "--mutants --part %d --parts %d", watches: broker + "sim", needs: "bugs-build"}),
+		group(job{name: "bugs", packages: "sim/mutant"},
+			job{name: "mirrors", run: "MirrorBugsAreFound", flags: "-mirror-seeds 100", watches: "apps/mirror",
+				needs: "synctests-build", lanes: 2},
+			job{name: "named"}),
+		group(job{name: "chaos", variant: synctests, env: "TROUPE_FULL=0", needs: "synctests-build", watches: clients},
+			job{name: "harness", packages: "sdk/chaos", flags: "-chaos.strict"},
+			job{name: "streams", packages: "sdk/streams", run: "UnderChaos",
+				flags: "-chaos.strict -chaos.seeds " + amount("10", "1000")},
+			job{name: "client", packages: "tests/sdk", run: "UnderChaos",
+				flags: "-chaos.strict -chaos.seeds " + amount("30", "2000")},
+			job{name: "mirrors", packages: "sim/mirrors", flags: "-seeds " + amount("40", "1000"), watches: "apps/mirror"},
+			// These seeds have found a compacted copy that a failback emptied, a member that was
+			// expelled without notice, and a Sync that asked a replaced leader.
+			job{name: "known", script: replay + " ./sim/mirrors -first-seed 752 -seeds 1\n" +
+				replay + " ./tests/sdk -run TransactUnderChaos -chaos.strict -chaos.seed 1135\n" +
+				replay + " ./tests/sdk -run TablesUnderChaos -chaos.strict -chaos.seed 648"}),
+	)
+}
+
+// raceJobs run the race detector where goroutines meet. They leave out
+//   - tests that count allocations, which need inlining;
+//   - long tests that have a single goroutine;
+//   - a test that meets a race within nats-server 2.15.2: when a leaf node connects, it reads the
+//     weight of a queue group that another connection may be storing;
+//   - tests on sdk/chaos, whose virtual clock orders goroutines unseen by the detector;
+//   - faults of the disk under Pebble, whose race build asserts that no compaction fails.
+func raceJobs() []*job {
+	const skip = "Alloc|AreCheap|^Test(LeafNodeOfCluster|ACrashWhileMarkersAreRemoved|ACrashAtEveryStepOfAPass|" +
+		"OnlyDamagedBatchesAreLost|DoctorOverTime)$"
+	few := "TROUPE_FULL=" + amount("0", "1")
+	return slices.Concat(
+		group(job{name: "race", variant: race, skip: skip, needs: "race-build"},
+			job{name: "node-a-l", packages: "node", run: "^Test[A-L]"},
+			job{name: "node", packages: "node/..."},
+			job{name: "actors", packages: "actors/registry actors/registry/validation actors/stage"},
+			job{name: "kafka", packages: "transport/kafka/..."},
+			job{name: "transport", packages: "transport/..."},
+			job{name: "commands", packages: "cmd/...", env: few},
+			job{name: "persistence", env: few, packages: "persistence/bufpool persistence/journal persistence/log " +
+				"persistence/objstore/... persistence/record persistence/vfs"},
+			job{name: "sdk", packages: "sdk sdk/admin sdk/embed", env: few},
+			job{name: "internal", packages: "internal/client/... internal/registry/...", env: few},
+			job{name: "worker", packages: "sdk/connect/... apps/connect/task", env: few},
+			job{name: "connectors", packages: "apps/connect/files apps/connect/rest apps/connect/web", env: few},
+			job{name: "backups", packages: "apps/backups apps/mirror", env: few},
+			job{name: "runner", packages: "sdk/schema sdk/streams/internal/query sdk/streams/internal/runner", env: few},
+			job{name: "streams", packages: "sdk/streams", env: "TROUPE_FULL=0", run: "^Test(CountsContinue|Coalesced|" +
+				"GlobalTable|LostOffsets|MetricsOfSeveral|QueriesOfTables|QueriesAreComplete|ResetDeletes|StatusShows)"}),
+		group(job{name: "race", variant: raceInBinary, needs: "race-build", env: "TROUPE_TEST_BINARY=$BIN/race/troupe"},
+			job{name: "mirror", packages: "tests/mirror", env: few, watches: "apps/mirror"},
+			job{name: "pipeline", packages: "tests/connect", run: amount("FromADatabaseToABucket", "ToABucket|Killed"),
+				watches: workers}),
+	)
+}
+
+const suite = `env TROUPE_TEST_BINARY="$BIN/troupe" tests/suites/run --port "$PORT" `
+
+func suiteJobs() []*job {
+	of := func(name string, parts int, watches, needs string) []*job {
+		return inParts(parts, job{name: "suites/" + name, script: suite + name + " --part %d %d", needs: needs,
+			watches: "tests/suites " + watches, env: "KGO_TEST_RECORDS=" + amount("100000", "500000")})
+	}
+	return slices.Concat(
+		of("librdkafka", 1, ports, ""),
+		of("librdkafka-c", 4, ports, "librdkafka-c"),
+		of("kafka-python", 1, ports, ""),
+		of("franz-go", 2, ports, ""),
+		of("java-tools", 3, ports, ""),
+		of("nats-go", 3, "actors/jetstream transport/nats", ""),
+		of("registry-python", 1, "actors/registry transport/registry", ""),
+	)
+}
+
+// group returns jobs that share a name's prefix and defaults. Their lists add to the common ones.
+func group(common job, members ...job) (jobs []*job) {
+	for _, j := range members {
+		j.name = common.name + "/" + j.name
+		j.packages = cmp.Or(j.packages, common.packages)
+		j.run = cmp.Or(j.run, common.run)
+		j.skip = cmp.Or(j.skip, common.skip)
+		j.variant = cmp.Or(j.variant, common.variant)
+		j.lanes = cmp.Or(j.lanes, common.lanes)
+		j.env = common.env + " " + j.env
+		j.needs += " " + common.needs
+		j.watches += " " + common.watches
+		jobs = append(jobs, &j)
+	}
+	return jobs
+}
+
+// inParts splits a job whose script takes the number of a part, and then the number of parts.
+func inParts(parts int, whole job) (jobs []*job) {
+	for part := 1; part <= parts; part++ {
+		j := whole
+		if parts > 1 {
+			j.name += fmt.Sprint("/", part)
+		}
+		j.script = fmt.Sprintf(j.script, part, parts)
+		jobs = append(jobs, &j)
+	}
+	return jobs
+}
