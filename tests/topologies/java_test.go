@@ -63,7 +63,8 @@ func TestResultsEqualTheSampleOfJava(t *testing.T) {
 
 // TestResultsEqualThoseOfJava compares ten seeds with a running Kafka Streams.
 func TestResultsEqualThoseOfJava(t *testing.T) {
-	report, err := exec.CommandContext(t.Context(), oracleProgram(t, "compare"), "1", "10", "go", "run", ".").CombinedOutput()
+	args := []string{"1", "10", "go", "run", "-tags=integration", "."}
+	report, err := exec.CommandContext(t.Context(), oracleProgram(t, "compare"), args...).CombinedOutput()
 	t.Logf("%s", report)
 	must(t, err)
 }

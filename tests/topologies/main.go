@@ -1,7 +1,9 @@
+//go:build integration
+
 // Command topologies runs small topologies of sdk/streams on records from its standard input, and
 // prints their results, so that they can be compared with those of Java's Kafka Streams.
 //
-//	go run ./tests/topologies <in.jsonl
+//	go run -tags integration ./tests/topologies <in.jsonl
 //
 // Each line is JSON. One that names a topology begins a run with empty state, and is copied to the
 // output. The records that follow go to the topics a and b. Keys are strings and values integers,

@@ -1,8 +1,11 @@
+//go:build integration
+
 // Command tutorials runs one of five applications that follow Kafka Streams' public tutorials. Each
 // has a second version, which adds a step to the state of the first. Three have a third, whose new
 // step needs all earlier rows, so that it starts only after a reset.
 //
-//	go run ./tests/tutorials -b 127.0.0.1:9092 -registry http://127.0.0.1:8081 -dir /tmp/state words
+//	go run -tags integration ./tests/tutorials -b 127.0.0.1:9092 \
+//		-registry http://127.0.0.1:8081 -dir /tmp/state words
 //
 // Its tests feed it from Python, kill it, upgrade it, and compare its results with those of a batch
 // computation. They also build it against release 0.3.0, so only java.go may use newer names.

@@ -192,7 +192,7 @@ func buildWithRelease(t *testing.T, commit string) string {
 		mkdir "$to"
 		cp -r schemas ./*.go "$to"
 		cp testdata/java.go "$to"
-		go -C "$to" build -buildvcs=false -o "$2/tutorials" .`
+		go -C "$to" build -tags=pebblegozstd,integration -buildvcs=false -o "$2/tutorials" .`
 	if out, err := exec.Command("sh", "-c", script, "sh", commit, dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

@@ -1,7 +1,9 @@
+//go:build integration
+
 // Command nexmark measures sdk/streams beside Java's Kafka Streams, with queries of the Nexmark
 // benchmark. It needs Linux, Java 17 and, at its first run, Maven.
 //
-//	go run ./tests/bench/nexmark [flags] [ROW...]
+//	go run -tags integration ./tests/bench/nexmark [flags] [ROW...]
 //
 // Both sides run exactly once on the same Troupe broker, one at a time, each in a process of its
 // own. They have the same codec, compression, partitions, commit interval and memory setting. The
@@ -129,7 +131,7 @@ func parseFlags() (o options, err error) {
 }
 
 func usage() {
-	fmt.Fprintln(os.Stderr, "usage: go run ./tests/bench/nexmark [flags] [ROW...]\n\nWithout a ROW all are measured:")
+	fmt.Fprintln(os.Stderr, "usage: go run -tags integration ./tests/bench/nexmark [flags] [ROW...]\n\nWithout a ROW all are measured:")
 	for _, q := range queries {
 		fmt.Fprintf(os.Stderr, "  %-8s %s\n", q.name, q.what)
 	}

@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package browser drives headless Chromium for the tests of the console. All tabs share one
 // process, which reaches loopback only. A method that fails ends the test.
 package browser

@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package pollingtest drives the polling source in the tests of its dialects.
 package pollingtest
 
