@@ -35,7 +35,7 @@ func bounded(t *testing.T) context.Context {
 	return ctx
 }
 
-// skipUnlessAll skips a test that is too costly for CI.
+// skipUnlessAll skips a costly test unless TROUPE_FULL is all.
 func skipUnlessAll(t *testing.T) {
 	t.Helper()
 	if long.Sample(t, 1, 0) == 0 {

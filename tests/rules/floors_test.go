@@ -321,6 +321,7 @@ func TestLayersRefuse(t *testing.T) {
 		{"internal/client/txn/a.go", module + "sdk"},
 		{"apps/console/a.go", module + "node"},
 		{"apps/connect/files/a.go", module + "sdk/embed"},
+		{"internal/client/a.go", module + "apps/security"},
 		{"sdk/a.go", module + "node"},
 		{"sdk/a.go", module + "sdk/schema"},
 		{"sdk/a.go", "github.com/cockroachdb/pebble/v2"},
