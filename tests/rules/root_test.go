@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-var root, errRoot = filepath.Abs("../..")
+var moduleRoot, errRoot = filepath.Abs("../..")
 
 // enterRoot makes the module's root the test's working directory. TestMain must not do that: "go
 // test" would miss the change, and keep a cached pass after the files that a test reads change.
@@ -16,5 +16,5 @@ func enterRoot(t *testing.T) {
 	if errRoot != nil {
 		t.Fatal(errRoot)
 	}
-	t.Chdir(root)
+	t.Chdir(moduleRoot)
 }
