@@ -177,7 +177,8 @@ func TestOnlyChangedCodeClearsAFailure(t *testing.T) {
 func TestThePlanFollowsTheHistory(t *testing.T) {
 	enterProject(t)
 	most := times{cpu: budget * cores * 0.8}
-	jobs := []job{{name: "a", script: ":", watches: "a", usual: most}, {name: "b", script: ":", watches: "b", usual: most}}
+	jobs := []job{{name: "a", script: ":", watches: "a", usual: most},
+		{name: "b", script: ":", watches: "b", usual: most}}
 	for _, folder := range []string{"a", "b"} {
 		bash(t, "mkdir "+folder+" && touch '"+folder+"/é f' && "+commitAll)
 		expect(t, jobs, "--plan --json", true, `"jobs":["x/`+folder+`"]`)

@@ -39,7 +39,8 @@ func (p printer) printPlan(plan, leftOut []*job) error {
 	}
 	fmt.Fprintln(p.out, " elapsed     CPU  job")
 	for _, j := range plan {
-		fmt.Fprintf(p.out, "%v  %s%s\n", j.usual, j.name, map[role]string{fixed: " (always)", setup: " (setup)"}[j.role])
+		note := map[role]string{fixed: " (always)", setup: " (setup)"}[j.role]
+		fmt.Fprintf(p.out, "%v  %s%s\n", j.usual, j.name, note)
 	}
 	p.printList("Left out", leftOut)
 	fmt.Fprintf(p.out, "\n%d jobs, about %.0f minutes\n", len(plan), costOf(plan)/60)

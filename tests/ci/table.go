@@ -81,6 +81,7 @@ func fixedJobs() []*job {
 		{name: "core/releases", packages: "tests/releases"},
 		{name: "core/upgrade", packages: "tests/upgrade", run: "TestHeldClusterReturns", subtests: "795a08f9",
 			needs: "0.5.0"},
+		{name: "core/compare", packages: "tests/compare", run: "TwoBuilds", needs: "deploy 0.5.0"},
 		{name: "core/rights", packages: "tests/rights"},
 		{name: "core/node", script: sim + "--seeds " + amount("200", "20000")},
 		{name: "core/cluster", script: sim + "--nodes 3 --seeds " + amount("40", "2000")},
@@ -103,7 +104,8 @@ func brokerJobs() []*job {
 		group(job{name: "faults", packages: "tests/faults", watches: broker},
 			job{name: "racks", run: "Rack"},
 			job{name: "disks", run: "Disk|Full"},
-			job{name: "overload", run: "Overload", env: longFaults, flags: "-overload.for " + amount("30s", "20m"), lanes: 3},
+			job{name: "overload", run: "Overload", env: longFaults, flags: "-overload.for " + amount("30s", "20m"),
+				lanes: 3},
 			job{name: "rest"}),
 		group(job{name: "broker"},
 			job{name: "actors", packages: "actors/... transport/..."},
@@ -123,19 +125,26 @@ func brokerJobs() []*job {
 }
 
 func operationJobs() []*job {
-	kinds := job{name: "kinds", packages: "tests/kinds", watches: broker + "apps", needs: "0.5.0"}
-	var operations []job
-	for name := range strings.FieldsSeq("balance disk rack partitions recreate restore promotion failover pause upgrade rollback") {
-		operations = append(operations, job{name: name, run: "TestTable", subtests: "^" + name + "$"})
+	operation := func(name, needs string) job {
+		return job{name: name, run: "TestTable", subtests: "^" + name + "$", needs: needs}
 	}
 	return slices.Concat(
-		group(kinds, operations...),
-		group(kinds, job{name: "sequences", run: "Sequences", flags: "-seeds " + amount("1", "50")}, job{name: "rest"}),
+		group(job{name: "kinds", packages: "tests/kinds", watches: broker + "apps", lanes: 2},
+			operation("balance", ""), operation("disk", ""), operation("rack", ""), operation("partitions", ""),
+			operation("recreate", ""), operation("restore", ""), operation("promotion", ""),
+			operation("failover", ""), operation("pause", ""),
+			operation("upgrade", "0.5.0"), operation("rollback", "0.5.0"),
+			operation("upgrade-0.4", "0.4.0"), operation("rollback-0.4", "0.4.0"),
+			job{name: "sequences", run: "Sequences", flags: "-seeds " + amount("1", "50"), needs: "0.4.0 0.5.0"},
+			job{name: "rest"}),
 		group(job{name: "upgrade", packages: "tests/upgrade", watches: broker, needs: allReleases},
+			job{name: "editions", run: "Edition", watches: "actors/share"},
 			job{name: "rollback", run: "HeldCluster"},
 			job{name: "commands", run: "ReleasedCommands|WaitForAllNodes"},
 			job{name: "rolling", run: "TestUpgrade"},
 			job{name: "rest"}),
+		group(job{name: "compare", packages: "tests/compare", needs: "deploy 0.4.0 0.5.0"},
+			job{name: "older", watches: workers + "actors/share"}),
 		group(job{name: "mirror", packages: "tests/mirror", watches: "apps/mirror"},
 			job{name: "known", run: `TestM\d`},
 			job{name: "rest"},
@@ -213,7 +222,6 @@ func connectorJobs() []*job {
 }
 
 func deployJobs() []*job {
-	const upgrades = "ChartUpgradesFromRelease"
 	manual := job{name: "manual", packages: "tests/manual", watches: "docs README.md cmd", needs: "docs web"}
 	pages := func(name, pattern string) job { return job{name: name, run: "DocumentedCommands", subtests: pattern} }
 	frameworks := manual
@@ -221,7 +229,8 @@ func deployJobs() []*job {
 	frameworks.env = allRounds
 	frameworks.watches = "docs/flink.md docs/spark.md docs/spring-boot.md"
 	return slices.Concat(
-		group(job{name: "chart", packages: "tests/packages", watches: "deploy apps/kubernetes", needs: "deploy", env: allRounds},
+		group(job{name: "chart", packages: "tests/packages", watches: "deploy apps/kubernetes", needs: "deploy",
+			env: allRounds},
 			job{name: "applies", run: "ChartApplies"},
 			job{name: "logins", run: "ChartLogins"},
 			job{name: "stores", run: "ChartStores"},
@@ -233,9 +242,12 @@ func deployJobs() []*job {
 			job{name: "founders", run: "ChartRecoversWithout"},
 			job{name: "restore-cluster", run: "ChartRestoresCluster"},
 			job{name: "restore-topics", run: "ChartRestoresTopics"},
-			job{name: "upgrade-oauth", run: upgrades, subtests: "oauth", needs: "0.4.0"},
-			job{name: "upgrade-mtls", run: upgrades, subtests: "mtls", needs: "0.4.0"},
-			job{name: "upgrade", run: upgrades, needs: "0.4.0 0.5.0"},
+			job{name: "upgrade-oauth", run: "FromRelease", subtests: "oauth", needs: "0.5.0"},
+			job{name: "upgrade-mtls", run: "FromRelease", subtests: "mtls", needs: "0.5.0"},
+			job{name: "upgrade", run: "FromRelease", needs: "0.5.0"},
+			job{name: "upgrade-0.4-oauth", run: "FromOlderRelease", subtests: "oauth", needs: "0.4.0"},
+			job{name: "upgrade-0.4-mtls", run: "FromOlderRelease", subtests: "mtls", needs: "0.4.0"},
+			job{name: "upgrade-0.4", run: "FromOlderRelease", needs: "0.4.0"},
 			job{name: "rest", run: "TestChart", watches: "deploy/helm"}),
 		group(frameworks, pages("flink", "^flink"), pages("spark", "^spark"), pages("spring", "^spring-boot"),
 			pages("testing", "^testing-(java|python)")),
@@ -259,7 +271,8 @@ func simulatorJobs() []*job {
 			job{name: "lasting", script: sim + "--lasting --seeds " + amount("60", "2000")},
 			job{name: "stories", packages: "sim/story"},
 			job{name: "stored", packages: "sim"}),
-		inParts(6, job{name: "bugs", script: sim + "--mutants --part %d --parts %d", watches: broker + "sim", needs: "bugs-build"}),
+		inParts(6, job{name: "bugs", script: sim + "--mutants --part %d --parts %d", watches: broker + "sim",
+			needs: "bugs-build"}),
 		group(job{name: "bugs", packages: "sim/mutant"},
 			job{name: "mirrors", run: "MirrorBugsAreFound", flags: "-mirror-seeds 100", watches: "apps/mirror",
 				needs: "synctests-build", lanes: 2},
@@ -270,7 +283,8 @@ func simulatorJobs() []*job {
 				flags: "-chaos.strict -chaos.seeds " + amount("10", "1000")},
 			job{name: "client", packages: "tests/sdk", run: "UnderChaos",
 				flags: "-chaos.strict -chaos.seeds " + amount("30", "2000")},
-			job{name: "mirrors", packages: "sim/mirrors", flags: "-seeds " + amount("40", "1000"), watches: "apps/mirror"},
+			job{name: "mirrors", packages: "sim/mirrors", flags: "-seeds " + amount("40", "1000"),
+				watches: "apps/mirror"},
 			// These seeds have found a compacted copy that a failback emptied, a member that was
 			// expelled without notice, and a Sync that asked a replaced leader.
 			job{name: "known", script: replay + " ./sim/mirrors -first-seed 752 -seeds 1\n" +
