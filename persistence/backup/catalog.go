@@ -37,6 +37,8 @@ type Catalog struct {
 // Metadata is what the metadata quorum has of a cluster.
 type Metadata struct {
 	Cluster string `json:"cluster"`
+	// Level is the cluster's feature level. It is 0 below level 6.
+	Level int `json:"level,omitempty"`
 	// NextProducerID is above the id of every producer that the cluster has assigned.
 	NextProducerID int64 `json:"next_producer_id"`
 	// Topics are sorted by name. A catalog has `_schemas`, and no topic of the coordinators.

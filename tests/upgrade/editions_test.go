@@ -182,3 +182,28 @@ func TestSinksKeepEdition05(t *testing.T) {
 	writes(rowsOf04, "trust.values=false")
 	writes(rowsOf04, "troupe.edition=0.4")
 }
+
+func TestRestoredQueuesKeepTheirEdition(t *testing.T) {
+	for release, jobs := range map[string]map[string]string{fourth: jobsOf04, fifth: jobsOf05} {
+		t.Run(release, func(t *testing.T) {
+			source, restored, store := startRelease(t, release), startRelease(t, current), t.TempDir()
+			source.fillEditions()
+			source.awaitWaitingJobs(jobs)
+			source.succeeds(1, "backup create "+store)
+			restored.succeeds(1, "restore "+store)
+			restored.awaitWaitingJobs(jobs)
+		})
+	}
+}
+
+// An unused queue has no state that shows its level, so the backup itself must name it.
+func TestANewBackupGetsNoOldEdition(t *testing.T) {
+	source, restored, store := startRelease(t, current), startRelease(t, current), t.TempDir()
+	source.succeeds(1, "topic create jobs")
+	source.succeeds(1, "config set group unused share.priority.enable=true")
+	source.succeeds(1, "backup create "+store)
+	out := restored.troupe(1, "restore "+store)
+	if strings.Contains(out, "share.edition") || strings.HasSuffix(out, "failed") {
+		t.Errorf("want a restore without an edition:\n%s", out)
+	}
+}
