@@ -25,8 +25,8 @@ const (
 	longString = 40
 )
 
-// pronoun matches a comment with a pronoun in place of its noun, such as "Status returns that of a
-// connector". "Has that name" and "reports that it failed" are fine.
+// pronoun matches a comment with a pronoun in place of its noun. It accepts a noun that follows,
+// as in "has that name".
 var pronoun = regexp.MustCompile(`\b(returns?|has|have|holds|lists|counts|gets|sets|is|are) ` +
 	`(that (of|for|which)\b|those (of|for|which|that|whose|with|without|in|from)\b|(that|those)[.,:;])` +
 	`|\bof one (that|which|whose)\b`)

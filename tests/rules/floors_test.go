@@ -122,7 +122,8 @@ var layers = []layer{
 	{name: "files of apply", packages: []string{"apps/manifest"},
 		allowed:   []string{shared, "apps/security", "apps/connect/definition"},
 		forbidden: []string{"net", "net/http"}},
-	{name: "containers", packages: []string{"apps/(kubernetes(/api)?|health)"}, allowed: []string{clients, "apps/security", "apps/kubernetes/api"}},
+	{name: "containers", packages: []string{"apps/(kubernetes(/api)?|health)"},
+		allowed: []string{clients, "apps/security", "apps/kubernetes/api"}},
 
 	// Programs that contain both.
 	{name: "embedded brokers", packages: []string{"sdk/(embed|chaos)"}, allowed: []string{clients, "sdk/embed", "node", "sim/.*"}},

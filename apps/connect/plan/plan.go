@@ -73,7 +73,8 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 	p.Config, err = java.NewConfig(own, values)
 	f.problems.add("", err)
 	f.problems.add("", checkName(p.Name))
-	for _, name := range []string{"behavior", editionSetting, state.GroupSetting} { // these are read as they are stored
+	// These settings are read as they are stored.
+	for _, name := range []string{"behavior", editionSetting, state.GroupSetting} {
 		if strings.Contains(used[name], "${") && values[name] != p.Group {
 			f.problems.add("", connect.Invalid(name, "write its value instead of a reference"))
 		}

@@ -130,7 +130,8 @@ func (r *runner) keepRunning() {
 // runOnce runs the task until it fails, is stopped or has finished. Its error has no secret.
 func (r *runner) runOnce() (hasWorked bool, err error) {
 	edition := r.env.EditionOf(r.connector.Settings)
-	p, err := r.env.Catalog.Plan(plan.WithEdition(r.connector.Settings, edition)) // secrets can have changed
+	// Secrets can have changed since the last plan.
+	p, err := r.env.Catalog.Plan(plan.WithEdition(r.connector.Settings, edition))
 	if err != nil {
 		return false, err
 	}
