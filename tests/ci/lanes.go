@@ -25,33 +25,50 @@ func (t *try) lanes() int {
 	return t.job.lanes
 }
 
-// runInLanes starts each job as soon as its setups have passed and its lanes are free, and reports
-// the final tries. A job that is interrupted, or whose setup has failed, is not reported.
+// nextTry returns the index of the waiting try that may start, or -1. A try overtakes a wider one
+// only while another wide try is running. Otherwise single lanes would never become free together.
+func nextTry(waiting, running []*try, hasPassed map[*job]bool) int {
+	free := lanes
+	for _, t := range running {
+		free -= t.lanes()
+	}
+	isWideRunning := lanes-free > len(running)
+	for i, t := range waiting {
+		switch {
+		case slices.ContainsFunc(t.job.setups, func(s *job) bool { return !hasPassed[s] }):
+		case t.lanes() <= free:
+			return i
+		case !isWideRunning:
+			return -1
+		}
+	}
+	return -1
+}
+
+// runInLanes runs the jobs in order, and reports their final tries. A job that is interrupted, or
+// whose setup has failed, is not reported.
 func runInLanes(ctx context.Context, jobs []*job, execute func(context.Context, *try), report func(*try)) {
-	var waiting []*try
+	var waiting, running []*try
 	for _, j := range jobs {
 		waiting = append(waiting, &try{job: j})
 	}
-	free, hasPassed, ended := lanes, map[*job]bool{}, make(chan *try)
-	canStart := func(t *try) bool {
-		return t.lanes() <= free && !slices.ContainsFunc(t.job.setups, func(s *job) bool { return !hasPassed[s] })
-	}
+	hasPassed, ended := map[*job]bool{}, make(chan *try)
 	for {
-		if i := slices.IndexFunc(waiting, canStart); i >= 0 && ctx.Err() == nil {
+		if i := nextTry(waiting, running, hasPassed); i >= 0 && ctx.Err() == nil {
 			t := waiting[i]
 			waiting = slices.Delete(waiting, i, i+1)
-			free -= t.lanes()
+			running = append(running, t)
 			go func() {
 				execute(ctx, t)
 				ended <- t
 			}()
 			continue
 		}
-		if free == lanes {
+		if len(running) == 0 {
 			return
 		}
 		t := <-ended
-		free += t.lanes()
+		running = slices.DeleteFunc(running, func(other *try) bool { return other == t })
 		switch {
 		case ctx.Err() != nil:
 		case t.err == nil && len(t.late) > 0:
