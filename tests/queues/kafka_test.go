@@ -157,7 +157,8 @@ func lagExcludesFinishedRecords(q *queue) {
 }
 
 func invalidSettings(q *queue) {
-	for _, s := range []string{"share.unknown=1", "share.auto.offset.reset=never", "share.priority.enable=maybe", "share.delay.max.ms=-1",
+	for _, s := range []string{"share.unknown=1", "share.auto.offset.reset=never", "share.priority.enable=maybe",
+		"share.delay.max.ms=-2",
 		"share.delivery.count.limit=1", "share.delivery.count.limit=11", "share.partition.max.record.locks=4001", "share.record.lock.duration.ms=600001"} {
 		if err := q.alter(kmsg.ConfigResourceTypeGroupConfig, q.group, s); err != kerr.InvalidConfig {
 			q.Errorf("%s gives %v, want INVALID_CONFIG", s, err)
