@@ -157,7 +157,9 @@ func (q queueDetails) print(out io.Writer) error {
 	}
 	return table(out, "SETTING VALUE", func(row func(...any)) {
 		for _, name := range slices.Sorted(maps.Keys(q.Settings)) {
-			if value := q.Settings[name]; !slices.Contains([]string{"", "0", "false"}, value) {
+			// A feature that is off is hidden, unless that lets retention delete jobs without a letter.
+			value := q.Settings[name]
+			if !slices.Contains([]string{"", "0", "false"}, value) || name == "share.retention.letters.enable" {
 				row(name, value)
 			}
 		}

@@ -91,6 +91,7 @@ func TestQueuesKeepEdition04(t *testing.T) {
 	c.moveTo(fourth, "4")
 	c.awaitWaitingJobs(jobsOf04)
 	c.moveTo(current, "")
+	c.awaitOutput("queue describe audit", `share.retention.letters.enable +false`)
 	c.awaitOutput("export", `share.edition: "?0.4`)
 
 	file := filepath.Join(t.TempDir(), "groups.yaml")
