@@ -143,7 +143,7 @@ func (r *restoration) run(ctx context.Context) error {
 	if err := r.plan(ctx); err != nil {
 		return err
 	}
-	r.keepEditions()
+	r.warnOfEditions()
 	additions, err := r.planAdditions(ctx)
 	if err != nil {
 		return err

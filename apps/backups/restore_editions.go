@@ -8,26 +8,25 @@ import (
 	"github.com/troupe-broker/troupe/persistence/backup"
 )
 
-// keepEditions gives the queues of a backup from feature level 4 the edition of that level.
-func (r *restoration) keepEditions() {
-	if !r.wants(Settings) || r.catalog.Level != 0 || showsLevel5(&r.catalog.Metadata) {
+// warnOfEditions names the queues that may come from release 0.4.0. Its backups can equal those of
+// 0.5.0, so the queues get edition 0.5, which runs no job early and keeps letters at retention.
+func (r *restoration) warnOfEditions() {
+	isKnown := r.catalog.Level != 0 || showsLevel5(&r.catalog.Metadata)
+	if isKnown || !r.wants(Settings) || r.clusterLevel() < message.Level6 {
 		return
 	}
-	for i, c := range r.catalog.Configs {
+	for _, c := range r.catalog.Configs {
 		if !isOfGroup(c) || (len(r.Topics) > 0 && !slices.Contains(r.shareGroups(), c.Name)) {
 			continue
 		}
-		kept := setting.KeepEdition(c.Values, int(message.Level4), int(r.clusterLevel()))
-		r.catalog.Configs[i].Values = kept
-		if kept[setting.Edition] != "" && r.clusterLevel() >= message.Level6 {
-			r.warnf("the queue %s gets the defaults of release 0.4.0, since the backup shows no later one: "+
-				"share.edition=0.5 gives the newer defaults", c.Name)
+		if setting.KeepEdition(c.Values, int(message.Level4), int(r.clusterLevel()))[setting.Edition] != "" {
+			r.warnf("the backup does not show whether the queue %s is from release 0.4.0 or 0.5.0: "+
+				"it gets the defaults of 0.5.0, unless its group has share.edition=0.4", c.Name)
 		}
 	}
 }
 
-// showsLevel5 reports whether a backup has a setting or a state of that level or above. Each share
-// group has such a state once its leader has read its topic.
+// showsLevel5 reports whether a backup has a setting or a state of that level or above.
 func showsLevel5(m *backup.Metadata) bool {
 	hasSetting := func(values map[string]string) bool {
 		for name, value := range values {

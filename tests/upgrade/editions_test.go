@@ -191,6 +191,12 @@ func TestRestoredQueuesKeepTheirEdition(t *testing.T) {
 			source.fillEditions()
 			source.awaitWaitingJobs(jobs)
 			source.succeeds(1, "backup create "+store)
+			if release == fourth {
+				for group := range jobs {
+					restored.awaitOutput("restore --dry-run "+store, "queue "+group+" .*share.edition=0.4")
+					restored.succeeds(1, "config set group "+group+" share.edition=0.4")
+				}
+			}
 			restored.succeeds(1, "restore "+store)
 			restored.awaitWaitingJobs(jobs)
 		})
