@@ -160,9 +160,13 @@ func operationJobs() []*job {
 			job{name: "balance", packages: "tests/balance", watches: "sdk/admin internal/placement"},
 			job{name: "doctor", packages: "tests/doctor", watches: "sdk/admin"},
 			job{name: "restore", packages: "tests/restore", watches: broker + "node/recovery"}),
-		group(job{name: "console", watches: "apps/console", needs: "web"},
-			job{name: "browser", packages: "tests/console", lanes: 2},
-			job{name: "records", packages: "apps/console/..."}),
+		group(job{name: "console", packages: "tests/console", watches: "apps/console", needs: "web", lanes: 2},
+			job{name: "a", run: "^TestA"},
+			job{name: "b-m", run: "^Test[B-M]"},
+			job{name: "n-s", run: "^Test[N-S]"},
+			job{name: "topics", run: "^TestTopics"},
+			job{name: "rest"},
+			job{name: "records", packages: "apps/console/...", lanes: 1}),
 	)
 }
 
