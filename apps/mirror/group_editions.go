@@ -2,7 +2,9 @@ package mirror
 
 import (
 	"context"
-	"time"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -15,26 +17,23 @@ import (
 type sourceEditions struct {
 	// level is Level4, or Level5 for any higher level; 0 until the source has answered.
 	level message.Level
-	// askedFor is the time of the last cut for which the source was asked.
-	askedFor time.Time
 }
 
-// refresh asks once for each cut, until the source has left Level4. An error leaves the last
-// answer, since a failover must not need the source.
-func (e *sourceEditions) refresh(ctx context.Context, source *cluster, cut *mirroring.Cut) {
-	if e.level > message.Level4 || len(cut.GroupSettings) == 0 || cut.Time.Equal(e.askedFor) || source.kafka == nil {
-		return
+// refresh asks for the level that goes with a new cut, until the source has left Level4. After an
+// error the cut must not be used, since its queues could get the wrong edition.
+func (e *sourceEditions) refresh(ctx context.Context, source kmsg.Requestor, cut *mirroring.Cut) error {
+	if e.level > message.Level4 || len(cut.GroupSettings) == 0 {
+		return nil
 	}
-	e.askedFor = cut.Time
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	switch isBelow, err := level.IsBelow(ctx, source.kafka, int16(message.Level5)); {
+	switch isBelow, err := level.IsBelow(ctx, source, int16(message.Level5)); {
 	case err != nil:
+		return fmt.Errorf("the source does not report its feature level: %w", err)
 	case isBelow:
 		e.level = message.Level4
 	default:
 		e.level = message.Level5
 	}
+	return nil
 }
 
 // keep returns the settings with which a group of the source has the same edition here. A cluster

@@ -73,7 +73,6 @@ func (s *groupSettings) sync(ctx context.Context, img *image.Image, cut *mirrori
 		s.copied = map[string]map[string]string{}
 		s.refused = map[string]map[string]error{}
 	}
-	s.editions.refresh(ctx, s.source, cut)
 	source, problems := s.sourceSettings(img, cut), map[string]error{}
 	for group, wanted := range source {
 		before, isCopied := s.copied[group]
