@@ -15,8 +15,9 @@ func (r *restoration) warnOfEditions() {
 	if isKnown || !r.wants(Settings) || r.clusterLevel() < message.Level6 {
 		return
 	}
+	restored := r.shareGroups()
 	for _, c := range r.catalog.Configs {
-		if !isOfGroup(c) || (len(r.Topics) > 0 && !slices.Contains(r.shareGroups(), c.Name)) {
+		if !isOfGroup(c) || (len(r.Topics) > 0 && !slices.Contains(restored, c.Name)) {
 			continue
 		}
 		if setting.KeepEdition(c.Values, int(message.Level4), int(r.clusterLevel()))[setting.Edition] != "" {
