@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // TestMain lets the test binary be the wrapper of "go test -exec".
@@ -158,6 +159,25 @@ func TestAllContinuesAfterAnInterruption(t *testing.T) {
 	bash(t, "touch change && "+commitAll)
 	expect(t, jobs, "all --status --since HEAD~", true)
 	expect(t, jobs, "all --status --json", false, `"job":"x/first","state":"not run"`, "2 of 2")
+}
+
+func TestAnInterruptionHidesNoFailure(t *testing.T) {
+	enterProject(t)
+	source := `package p
+import ("testing"; "time")
+func TestWrong(t *testing.T) { t.Error("a record is lost") }
+func TestNext(t *testing.T) { t.Error("the next test has ended") }
+func TestEndless(t *testing.T) { time.Sleep(time.Hour) }`
+	must(t, os.WriteFile("p_test.go", []byte(source), 0o600))
+	bash(t, commitAll)
+	jobs := []job{{name: "tests", packages: "./...", isQuick: true, skip: "^$"}, {name: "first",
+		script: `until grep -rq "next test has ended" "$XDG_CACHE_HOME/troupe-ci"; do sleep 0.1; done`}}
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	if runJobs(ctx, interrupter{cancel}, group(job{name: "x"}, jobs...), []string{"all"}) == nil {
+		t.Fatal("the interrupted run has passed")
+	}
+	expect(t, jobs, "all --status", false, "failed   x/tests")
 }
 
 func TestOnlyChangedCodeClearsAFailure(t *testing.T) {

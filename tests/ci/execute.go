@@ -96,6 +96,7 @@ func (e executor) runTests(ctx context.Context, sh *shell, t *try) error {
 		fmt.Fprintln(sh.out, "second try:", j.tests)
 	}
 	all, err := sh.goTest(ctx, e.allowedSkips, j.testArguments())
+	t.isWrong = all.hasFailedEarly
 	reports, _ := filepath.Glob(e.raceReports(&j) + ".*")
 	for _, path := range reports {
 		report, _ := os.ReadFile(path)

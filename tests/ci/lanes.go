@@ -13,6 +13,8 @@ type try struct {
 	err  error
 	// late has the tests whose only fault was a limit of real time.
 	late []test
+	// isWrong is true if a test has failed before any interruption.
+	isWrong bool
 	// first is set in the second try, which repeats only the late tests of the first.
 	first *try
 }
@@ -45,8 +47,8 @@ func nextTry(waiting, running []*try, hasPassed map[*job]bool) int {
 	return -1
 }
 
-// runInLanes runs the jobs in order, and reports their final tries. A job that is interrupted, or
-// whose setup has failed, is not reported.
+// runInLanes runs the jobs in order, and reports their final tries. A job is not reported if its
+// setup has failed, or if it is interrupted before one of its tests has failed.
 func runInLanes(ctx context.Context, jobs []*job, execute func(context.Context, *try), report func(*try)) {
 	var waiting, running []*try
 	for _, j := range jobs {
@@ -70,7 +72,7 @@ func runInLanes(ctx context.Context, jobs []*job, execute func(context.Context, 
 		t := <-ended
 		running = slices.DeleteFunc(running, func(other *try) bool { return other == t })
 		switch {
-		case ctx.Err() != nil:
+		case ctx.Err() != nil && !t.isWrong:
 		case t.err == nil && len(t.late) > 0:
 			waiting = append(waiting, &try{job: t.job, first: t})
 		default:

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -35,6 +36,8 @@ type results struct {
 	// deepest is the greatest number of slashes in the name of a test that has passed.
 	deepest                 int
 	passed, failed, skipped int
+	// hasFailedEarly is true if a test has failed before an interruption, which can fail tests too.
+	hasFailedEarly bool
 }
 
 // packageRun is one run of a test binary.
@@ -69,13 +72,16 @@ func folderOf(importPath string) string {
 }
 
 // read consumes all events. After an error it closes the pipe, so that go test cannot block on it.
-func (r *results) read(events io.ReadCloser) error {
+func (r *results) read(ctx context.Context, events io.ReadCloser) error {
 	for decoder := json.NewDecoder(events); decoder.More(); {
 		var e event
 		if err := decoder.Decode(&e); err != nil {
 			return errors.Join(err, events.Close())
 		}
 		r.apply(e)
+		if ctx.Err() == nil {
+			r.hasFailedEarly = r.failed > 0
+		}
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ func (s *shell) goTest(ctx context.Context, allowedSkips *regexp.Regexp, args []
 	events, stdout := io.Pipe()
 	ended := make(chan error, 1)
 	go func() { ended <- errors.Join(s.run(ctx, stdout, append(command, args...)...), stdout.Close()) }()
-	err = errors.Join(all.read(events), <-ended)
+	err = errors.Join(all.read(ctx, events), <-ended)
 	if err == nil {
 		fmt.Fprintln(s.out, strings.Join(all.tests, "\n"))
 		err = printTimes(s.out, all.packages, graph)
