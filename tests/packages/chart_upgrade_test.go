@@ -66,7 +66,8 @@ config: {listener.name.internal.sasl.enabled.mechanisms: OAUTHBEARER, `+issuerSe
 	t.Run("old-image", func(t *testing.T) {
 		s, l := withPasswords(t)
 		defer s.close()
-		s.roll(l, "new chart", s.helm("--reuse-values", "--wait"))
+		// The two charts may describe the same pods.
+		s.roll(l, "new chart", s.helm("--reuse-values", "--wait", "--set=podAnnotations.chart=new"))
 		s.roll(l, "rollback", s.command("helm", "rollback", "troupe", "--wait"))
 		l.verify()
 	})
