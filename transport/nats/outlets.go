@@ -5,6 +5,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -47,6 +48,9 @@ type localClient struct {
 	outlets *outlets
 	// plain is set while the client's options allow the bypass. Only Read changes it.
 	plain bool
+	// watchesAPI is set once the client has subscribed to JetStream's own subjects. Responses must
+	// not overtake the requests that it gets from the server.
+	watchesAPI bool
 	// removed is set once the gate has closed.
 	removed bool
 	byID    map[string]*localSubscription
@@ -135,6 +139,7 @@ func (k *localClient) Subscribed(id, filter, queue string) {
 	}
 	s := &localSubscription{client: k, id: id, filter: filter, queue: queue, listed: true}
 	k.byID[id] = s
+	k.watchesAPI = k.watchesAPI || strings.HasPrefix(filter, "$JS.")
 	k.noteChange(s)
 	delete(k.limited, id)
 	t.filters.set(filter, s, true)
@@ -205,6 +210,9 @@ func (k *localClient) inputParsed() {
 
 // mayBypass reports whether a message may go to the client's outlet now.
 func (k *localClient) mayBypass() bool {
+	if k.watchesAPI {
+		return false
+	}
 	return k.plain && !k.closed.Load() && k.passed <= k.drained && (!k.untracked || k.outlets.passed <= max(k.drained, k.untrackedAfter))
 }
 
