@@ -57,6 +57,10 @@ const (
 	Pause        FaultKind = "pause"
 	Clock        FaultKind = "clock"
 	Cut          FaultKind = "cut" // every client connection is reset
+	// ProxyDrop resets the client connections of all nodes at once.
+	ProxyDrop FaultKind = "proxy-drop"
+	// Throttle leaves a node a tenth of its CPU time, as the quota of a container does.
+	Throttle FaultKind = "throttle"
 
 	SyncError    FaultKind = "sync-error"
 	SyncDirError FaultKind = "sync-dir-error"

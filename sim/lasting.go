@@ -27,6 +27,8 @@ type Lasting struct {
 	Foreign bool `json:",omitempty"`
 	// Restart ends the nodes while their disks are full: Restart, Kill, or empty for neither.
 	Restart FaultKind `json:",omitempty"`
+	// EndsOthers: all other faults are undone first, since they might not pass in time.
+	EndsOthers bool `json:",omitempty"`
 	// Remedy is the client that frees full disks; empty: the topic's own retention does.
 	Remedy workload.Kind `json:",omitempty"`
 }
@@ -60,8 +62,18 @@ const (
 // draws their number. Fewer than three have no minority, so their disks fill. The timeouts of
 // nodes have their defaults, and the traffic is sparse, since a run covers about a minute.
 func DrawLasting(seed uint64, nodes int) *Scenario {
-	s := &Scenario{Seed: seed, Tails: true,
-		Nodes: nodes, Millis: 3000, Disk: Disk{Slow: 1}, Lasting: &Lasting{}}
+	s := calmScenario(seed, nodes)
+	s.Lasting = &Lasting{}
+	s.drawLastingFault(stream(seed, "lasting/fault"))
+	s.drawLastingClients(stream(seed, "lasting/clients"))
+	s.drawLastingTopic(stream(seed, "lasting/topic"))
+	s.drawEarlierFaults(stream(seed, "lasting/earlier"))
+	return s
+}
+
+// calmScenario returns nodes with default timeouts, and without topics, clients or faults.
+func calmScenario(seed uint64, nodes int) *Scenario {
+	s := &Scenario{Seed: seed, Tails: true, Nodes: nodes, Millis: 3000, Disk: Disk{Slow: 1}}
 	s.Broker = map[string]string{
 		"journal.file.bytes":                   "65536",
 		"log.initial.task.delay.ms":            "100",
@@ -71,10 +83,6 @@ func DrawLasting(seed uint64, nodes int) *Scenario {
 
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000",
 	}
-	s.drawLastingFault(stream(seed, "lasting/fault"))
-	s.drawLastingClients(stream(seed, "lasting/clients"))
-	s.drawLastingTopic(stream(seed, "lasting/topic"))
-	s.drawEarlierFaults(stream(seed, "lasting/earlier"))
 	return s
 }
 
@@ -90,10 +98,7 @@ func (s *Scenario) drawLastingFault(r *rand.Rand) {
 		l.Kind = AllFull
 	}
 	if s.Nodes >= 3 && r.IntN(4) == 0 {
-		s.Racks = &Racks{RoundTripMillis: [3]int{1, 2, 1}}
-		for i := range s.Nodes {
-			s.Racks.OfNodes = append(s.Racks.OfNodes, rackNames[i%len(rackNames)])
-		}
+		s.spreadOverNearRacks()
 	}
 	l.Node = message.NodeID(1 + r.IntN(s.Nodes))
 	if s.Nodes > 1 && l.Kind != Full && l.Kind != Sever && r.IntN(4) == 0 {
@@ -121,6 +126,13 @@ func (s *Scenario) drawLastingFault(r *rand.Rand) {
 		remedies := []workload.Kind{workload.TopicDeleter, workload.RecordsDeleter, workload.RetentionCut, ""}
 		l.Remedy = remedies[r.IntN(len(remedies))]
 		s.Disk.ZerosAhead = r.IntN(2) == 0
+	}
+}
+
+func (s *Scenario) spreadOverNearRacks() {
+	s.Racks = &Racks{RoundTripMillis: [3]int{1, 2, 1}}
+	for i := range s.Nodes {
+		s.Racks.OfNodes = append(s.Racks.OfNodes, rackNames[i%len(rackNames)])
 	}
 }
 
@@ -152,23 +164,34 @@ func (s *Scenario) drawLastingClients(r *rand.Rand) {
 	case workload.Source:
 		s.addLastingChain(r, replicas)
 	case workload.Streamer:
-		s.Broker["nats.listener"] = "127.0.0.1:4222"
-		// At the end it reads its messages one by one, so a longer fault must not add to them.
-		pace := int(l.bounds().react.Milliseconds() / 10)
-		s.Clients = append(s.Clients, workload.Spec{Name: "nats", Kind: kind, PaceMillis: pace, Copies: replicas})
+		s.addLastingStreamer(replicas)
 	}
-	l.Topic = len(s.Topics)
-	s.Topics = append(s.Topics, lastingTopic(min(s.Nodes, 5), replicas))
-	if kind == workload.Member || l.Kind == AllFull {
-		s.addLastingGroup(r)
-	}
-	s.Clients = append(s.Clients, s.lastingWriter("producer", l.Topic))
-	for i := range s.Topics[l.Topic].Partitions {
-		s.Clients = append(s.Clients, s.tailReader(fmt.Sprint("reader-", i), i, int16(pickInt(r, 11, 13, 16))))
-	}
+	s.addServedTopic(r, replicas, kind == workload.Member)
 	for i, c := range s.Clients {
 		s.Clients[i] = s.steady(c, message.NodeID(pickInt(r, int(l.Node), 1+r.IntN(s.Nodes))))
 	}
+}
+
+// addServedTopic adds the topic that must be served during the fault, and its clients.
+func (s *Scenario) addServedTopic(r *rand.Rand, replicas int, hasGroup bool) {
+	l := s.Lasting
+	l.Topic = len(s.Topics)
+	s.Topics = append(s.Topics, lastingTopic(min(s.Nodes, 5), replicas))
+	if hasGroup || l.Kind == AllFull {
+		s.addLastingGroup(r, l.Topic)
+	}
+	s.Clients = append(s.Clients, s.lastingWriter("producer", l.Topic))
+	for i := range s.Topics[l.Topic].Partitions {
+		s.Clients = append(s.Clients, tailReader(fmt.Sprint("reader-", i), l.Topic, i, int16(pickInt(r, 11, 13, 16))))
+	}
+}
+
+func (s *Scenario) addLastingStreamer(replicas int) {
+	s.Broker["nats.listener"] = "127.0.0.1:4222"
+	// At the end it reads its messages one by one, so a longer fault must not add to them.
+	pace := int(s.Lasting.bounds().react.Milliseconds() / 10)
+	s.Clients = append(s.Clients,
+		workload.Spec{Name: "nats", Kind: workload.Streamer, PaceMillis: pace, Copies: replicas})
 }
 
 // steady gives a client the habits of a real one, and the node at which it begins.
@@ -192,12 +215,12 @@ func (s *Scenario) lastingWriter(name string, topic int) workload.Spec {
 	return w
 }
 
-func (s *Scenario) tailReader(name string, partition int, version int16) workload.Spec {
-	return workload.Spec{Name: name, Kind: workload.Consumer, Topic: s.Lasting.Topic, Lanes: []int{partition},
+func tailReader(name string, topic, partition int, version int16) workload.Spec {
+	return workload.Spec{Name: name, Kind: workload.Consumer, Topic: topic, Lanes: []int{partition},
 		WaitMillis: 500, MinBytes: 1, MaxBytes: 1 << 20, Version: version}
 }
 
-func (s *Scenario) addLastingGroup(r *rand.Rand) {
+func (s *Scenario) addLastingGroup(r *rand.Rand, topic int) {
 	maps.Copy(s.Broker, map[string]string{
 		"group.min.session.timeout.ms":             "100",
 		"group.initial.rebalance.delay.ms":         "100",
@@ -209,7 +232,7 @@ func (s *Scenario) addLastingGroup(r *rand.Rand) {
 	modern := r.IntN(2) == 0
 	for i := range 1 + r.IntN(2) {
 		s.Clients = append(s.Clients, workload.Spec{Name: fmt.Sprint("member-", i), Kind: workload.Member,
-			Topic: s.Lasting.Topic, Group: "group", Modern: modern, PaceMillis: 1000, Version: 9})
+			Topic: topic, Group: "group", Modern: modern, PaceMillis: 1000, Version: 9})
 	}
 }
 

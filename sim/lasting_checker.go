@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
@@ -49,7 +50,9 @@ func (r *lastingRun) noteAck(b *check.Batch) {
 	}
 	t := r.trial
 	if b.Partition.Topic != t.topics[r.Topic] {
-		r.filledAt = t.Now()
+		if slices.Index(t.topics, b.Partition.Topic) == r.Topic+1 {
+			r.filledAt = t.Now()
+		}
 		return
 	}
 	// A first batch also waits for the client's search for the leader.

@@ -94,7 +94,7 @@ func (r *lastingRun) fillAndFree() {
 	t, filler := r.trial, r.trial.topics[r.Topic+1]
 	r.fillDisks()
 	r.requireServed(check.RoomToMakeRoom, fullBound, append(r.clientsOf(workload.Member),
-		r.startClient(t.scenario.tailReader("full-reader", 0, 13)))...)
+		r.startClient(tailReader("full-reader", r.Topic, 0, 13)))...)
 	r.readFiller()
 
 	remedy := workload.Spec{Name: string(r.Remedy), Kind: r.Remedy, Topic: r.Topic + 1, WaitMillis: 1000}
@@ -124,8 +124,7 @@ func (r *lastingRun) readFiller() {
 	}
 	// An audit needs the latest offset, which is unknown until the followers can copy the last batch.
 	for i := range filler.Partitions {
-		spec := t.scenario.tailReader(fmt.Sprint("filler-reader-", i), i, 13)
-		spec.Topic = r.Topic + 1
+		spec := tailReader(fmt.Sprint("filler-reader-", i), r.Topic+1, i, 13)
 		reader := r.startClient(spec)
 		r.requireServed(check.RoomToMakeRoom, fullBound, reader)
 		reader.Stop()

@@ -71,7 +71,12 @@ func (r *lastingRun) run() {
 		return
 	}
 	t := r.trial
-	if !r.require(check.NodesCatchUp, healClusterBound, r.unhealthy) {
+	bound := healClusterBound
+	if r.EndsOthers {
+		r.endOtherFaults()
+		bound = t.scenario.settleBound()
+	}
+	if !r.require(check.NodesCatchUp, bound, r.unhealthy) {
 		return
 	}
 	r.chooseFaulty()
@@ -83,6 +88,21 @@ func (r *lastingRun) run() {
 		r.outlast()
 	}
 	r.endFault()
+}
+
+// endOtherFaults undoes the faults that pass, so that the bounds measure the lasting fault alone.
+func (r *lastingRun) endOtherFaults() {
+	t := r.trial
+	t.nemesis.stop()
+	t.nemesis = &nemesis{trial: t}
+	if t.store != nil {
+		t.store.faults = nil
+	}
+	for _, h := range t.hosts {
+		h.Disk.SetCapacity(lastingDiskBytes)
+	}
+	// Only a client's timeout ends a request to a machine that has lost power.
+	t.nemesis.inject(Fault{Kind: ProxyDrop})
 }
 
 // String describes the fault.
@@ -172,7 +192,7 @@ func (r *lastingRun) serveEveryone(broken *check.Invariant, b lastingBounds) {
 	end := t.Now() + b.finish
 	r.requireServed(broken, b.finish, append(slices.Clone(t.clients[:len(s.Clients)]),
 		r.startClient(s.lastingWriter("late-producer", r.Topic)),
-		r.startClient(s.tailReader("late-reader", 0, 13)),
+		r.startClient(tailReader("late-reader", r.Topic, 0, 13)),
 		r.startClient(workload.Spec{Name: "late-admin", Kind: workload.ConfigChanger, Topic: r.Topic}))...)
 	if t.queues == nil {
 		return

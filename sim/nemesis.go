@@ -200,6 +200,12 @@ func (n *nemesis) inject(f Fault) {
 		n.drift(h, time.Duration(f.Amount)*time.Millisecond, duration)
 	case Cut:
 		t.Net.Cut(h.ID)
+	case ProxyDrop:
+		for _, h := range t.hosts {
+			t.Net.Cut(h.ID)
+		}
+	case Throttle:
+		n.throttle(h, duration)
 	case Full:
 		n.fillDisk(h, int64(f.Amount), duration)
 	case ReadOnly:
@@ -252,6 +258,17 @@ func (n *nemesis) pause(h *host, duration time.Duration) {
 			h.Resume()
 		}
 	})
+}
+
+// throttlePeriod is the period in which Linux applies a CPU quota.
+const throttlePeriod = 100 * time.Millisecond
+
+// throttle pauses a node for nine tenths of each period.
+func (n *nemesis) throttle(h *host, duration time.Duration) {
+	if duration > 0 {
+		n.pause(h, throttlePeriod*9/10)
+		n.later(throttlePeriod, func() { n.throttle(h, duration-throttlePeriod) })
+	}
 }
 
 // blackout cuts the power of every node at once.

@@ -61,7 +61,7 @@ func (t *trial) surviveLoss(loss RackLoss) {
 	var spread []*check.Topic
 	var required, all []workload.Client
 	for i, topic := range t.topics {
-		if topic.State != check.Exists {
+		if topic.State != check.Exists || topic.OfQueue || (t.lasting != nil && i > t.lasting.Topic) {
 			continue
 		}
 		w := workload.New(t, t.history, topicWriter(fmt.Sprintf("without-%s-%d", loss.Rack, i), i, len(topic.Partitions)), t.topics)

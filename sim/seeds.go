@@ -70,11 +70,10 @@ func (r Result) Outcome(seed uint64) Outcome {
 // Share is the part of many seeds that one process runs: First, First+Stride, and so on.
 type Share struct {
 	First, Seeds, Stride uint64
-	Nodes                int    // of each world; 0 means 1
+	Nodes                int    // of each world; 0 means 1, unless the seeds draw it
 	Links                bool   // run the worlds of package links instead
-	Racks                bool   // the nodes stand in racks; with Nodes below 3, seeds draw that too
-	Queues               bool   // the worlds have share groups; with 0 Nodes, seeds draw one or three
-	Lasting              bool   // a fault lasts; with 0 Nodes, seeds draw one, three or five
+	Forced               Mix    // every world has these ingredients
+	Swarm                bool   // each seed draws further ingredients
 	Plant                string // the planted bug; empty: none
 	// Regression is the file of a stored scenario, which is run instead of the seeds' own; empty:
 	// none. Each seed is another order of its events then, and 0 is the stored one.
@@ -83,19 +82,17 @@ type Share struct {
 	UntilFound bool
 }
 
-// seedTimeout is how long a seed may take on the machine's clock.
-const seedTimeout = time.Minute
-
 // Run runs the share and writes one outcome a line.
 func (s Share) Run(to *json.Encoder) error {
 	for n := uint64(0); n < s.Seeds; n++ {
 		seed := s.First + n*s.Stride
-		hung := time.AfterFunc(seedTimeout, func() {
-			_ = to.Encode(Outcome{Seed: seed, Failure: fmt.Sprintf("Every seed ends. (no-hang) %d has not ended within %v.", seed, seedTimeout), Invariant: "no-hang"})
+		stop := watchSteps(func() {
+			failure := fmt.Sprintf("Every seed ends. (no-hang) A step of %d does not return.", seed)
+			_ = to.Encode(Outcome{Seed: seed, Failure: failure, Invariant: "no-hang"})
 			os.Exit(0)
 		})
 		o := s.runSeed(seed)
-		hung.Stop()
+		stop()
 		if err := to.Encode(o); err != nil {
 			return err
 		}
@@ -142,18 +139,32 @@ func (s Share) runWorld(seed uint64) Outcome {
 	return runDrawn(s.Draw(seed))
 }
 
-// Draw makes the scenario of a seed in the share's kind of world.
+// Draw makes the scenario of a seed. A single ingredient has worlds that explore it in depth.
 func (s Share) Draw(seed uint64) *Scenario {
-	if s.Racks {
+	switch {
+	case s.Swarm:
+		return DrawSwarm(seed, s.Nodes, s.Forced|DrawMix(seed, s.Nodes))
+	case s.Forced == 0:
+		return DrawCluster(seed, s.Nodes)
+	case s.Forced == WithRacks:
 		return DrawRacks(seed, s.Nodes)
-	}
-	if s.Lasting {
+	case s.Forced == WithLastingFault:
 		return DrawLasting(seed, s.Nodes)
-	}
-	if s.Queues {
+	case s.Forced == WithQueues:
 		return DrawQueues(seed, s.Nodes)
 	}
-	return DrawCluster(seed, s.Nodes)
+	return DrawSwarm(seed, s.Nodes, s.Forced|WithPassingFaults)
+}
+
+// WorldFlags returns the flags of troupe sim that choose the share's ingredients.
+func (s Share) WorldFlags() (flags []string) {
+	if s.Swarm {
+		flags = append(flags, "--swarm")
+	}
+	for _, name := range s.Forced.names() {
+		flags = append(flags, "--"+name)
+	}
+	return flags
 }
 
 // runRegression runs a stored scenario in one of its orders.
@@ -174,15 +185,7 @@ func (s Share) RunProcess(ctx context.Context, command []string, each func(Outco
 	if s.Links {
 		args = append(args, "--links")
 	}
-	if s.Racks {
-		args = append(args, "--racks")
-	}
-	if s.Queues {
-		args = append(args, "--queues")
-	}
-	if s.Lasting {
-		args = append(args, "--lasting")
-	}
+	args = append(args, s.WorldFlags()...)
 	if s.UntilFound {
 		args = append(args, "--until-found")
 	}

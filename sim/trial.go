@@ -108,7 +108,7 @@ func newTrial(s *Scenario, o Options) (*trial, error) {
 	t.history.Nodes = s.nodes()
 	t.history.Schemas.MayBeLost = s.mayLoseSchemas()
 	t.history.OnAck(t.batchAcked)
-	t.history.OnChange(t.nemesis.noteChange)
+	t.history.OnChange(func() { t.nemesis.noteChange() })
 	if s.nodes() > 1 {
 		t.checker = newClusterChecker(t)
 		t.history.NewestEpoch = t.newestEpoch
@@ -238,6 +238,7 @@ func (t *trial) runUntil(bound time.Duration, holds func() bool) bool {
 		if holds() {
 			return true
 		}
+		advances.Add(1)
 		steps := t.Time.Steps()
 		more := t.World.RunFor(inspectInterval, stepsMax)
 		if t.Time.Steps() > steps {

@@ -40,6 +40,7 @@ type simFlags struct {
 	racks      bool
 	queues     bool
 	lasting    bool
+	swarm      bool
 	plant      string
 	regression string
 	work       bool
@@ -59,6 +60,8 @@ func newSim() *cobra.Command {
   troupe sim --racks --seeds 100
   troupe sim --queues --seeds 1000
   troupe sim --lasting --seeds 100
+  troupe sim --queues --tiers --lasting --seeds 100
+  troupe sim --swarm --seeds 1000
   troupe sim --mutants
   troupe sim --mutants --full --json`,
 		RunE: s.run,
@@ -73,6 +76,8 @@ func newSim() *cobra.Command {
 	f.BoolVar(&s.queues, "queues", false, "simulate share groups and their workers; without --nodes, each seed draws one node or three")
 	f.BoolVar(&s.lasting, "lasting", false,
 		"simulate full disks, sick disks and cut links that stay; without --nodes, each seed draws 1, 3 or 5 nodes")
+	f.BoolVar(&s.swarm, "swarm", false,
+		"let each seed draw a mix of features and faults; --racks, --queues, --lasting and --tiers each force one")
 	f.BoolVar(&s.trace, "trace", false, "print what happens in the seed")
 	f.BoolVar(&s.messages, "messages", false, "with --trace: every message between actors, too")
 	f.BoolVar(&s.json, "json", false, "print the results of --seed, --seeds or --mutants as JSON")
@@ -82,7 +87,7 @@ func newSim() *cobra.Command {
 	f.BoolVar(&s.full, "full", false, "with --mutants: try all seeds from 0 on, rather than the known seed of each bug first")
 	f.StringVar(&s.mutant, "mutant", "", "with --mutants: only the one with this name")
 	f.BoolVar(&s.links, "links", false, "with --seeds: simulate only a link between two nodes")
-	f.BoolVar(&s.tiers, "tiers", false, "with --seeds: run only seeds that have an object store")
+	f.BoolVar(&s.tiers, "tiers", false, "simulate an object store; alone it chooses among the seeds of --seeds")
 	f.StringVar(&s.plant, "plant", "", "with --seed or --seeds: plant the bug with this name")
 	f.BoolVar(&s.work, "work", false, "print an outcome for each seed")
 	f.Uint64Var(&s.stride, "stride", 1, "with --work: from one seed to the next")
@@ -97,7 +102,7 @@ func newSim() *cobra.Command {
 }
 
 func (s *simFlags) run(c *cobra.Command, _ []string) error {
-	if (s.queues || s.lasting) && !c.Flags().Changed("nodes") {
+	if s.drawsNodes() && !c.Flags().Changed("nodes") {
 		s.nodes = 0
 	}
 	switch f := c.Flags(); {
@@ -105,12 +110,8 @@ func (s *simFlags) run(c *cobra.Command, _ []string) error {
 		return usagef("--nodes %d: a simulation has 1 to %d nodes", s.nodes, sim.NodesMax)
 	case s.racks && !s.work && f.Changed("nodes") && s.nodes < 3:
 		return usagef("--nodes %d: three racks need at least 3 nodes", s.nodes)
-	case s.racks && (s.links || s.tiers):
-		return usagef("--racks has worlds of its own: give it without --links and --tiers")
-	case s.queues && (s.racks || s.links || s.tiers):
-		return usagef("--queues has worlds of its own: give it without --racks, --links and --tiers")
-	case s.lasting && (s.queues || s.racks || s.links || s.tiers):
-		return usagef("--lasting has worlds of its own: give it without --queues, --racks, --links and --tiers")
+	case s.links && (s.drawsNodes() || s.tiers):
+		return usagef("--links has no whole nodes: give it without --swarm, --racks, --queues, --lasting and --tiers")
 	case s.mutant != "" && !mutant.Exists(s.mutant):
 		return usagef("--mutant %s: there is no planted bug of that name; --mutants names them all", s.mutant)
 	case s.part > s.parts || (s.parts != 0 && s.part < 1):
@@ -121,8 +122,8 @@ func (s *simFlags) run(c *cobra.Command, _ []string) error {
 		return usagef("--seeds 0 runs nothing: write how many seeds to run")
 	case !s.work && !f.Changed("seed") && (s.trace || s.html != "" || s.shrink):
 		return usagef("--trace, --html and --shrink are for one seed: name it with --seed")
-	case s.tiers && (s.links || !f.Changed("seeds")):
-		return usagef("--tiers chooses among seeds of whole nodes: give it with --seeds, and without --links")
+	case s.tiers && !s.drawsNodes() && !f.Changed("seeds"):
+		return usagef("--tiers alone chooses among seeds: give it with --seeds, or with --swarm")
 	case s.messages && !s.trace:
 		return usagef("--messages adds to --trace: give both")
 	case f.Changed("seed") && f.Changed("seeds"):
@@ -143,11 +144,20 @@ func (s *simFlags) run(c *cobra.Command, _ []string) error {
 	return usagef("say what to run: --seed, --seeds or --mutants")
 }
 
+// drawsNodes reports whether seeds draw the number of nodes, unless --nodes is given.
+func (s *simFlags) drawsNodes() bool { return s.swarm || s.racks || s.queues || s.lasting }
+
 func (s *simFlags) share() sim.Share {
-	share := sim.Share{First: s.first, Seeds: s.seeds, Stride: s.stride, Nodes: s.nodes, Links: s.links, Racks: s.racks,
-		Queues: s.queues, Lasting: s.lasting, Plant: s.plant, Regression: s.regression, UntilFound: s.untilFound}
-	if s.tiers {
+	share := sim.Share{First: s.first, Seeds: s.seeds, Stride: s.stride, Nodes: s.nodes, Links: s.links, Swarm: s.swarm,
+		Plant: s.plant, Regression: s.regression, UntilFound: s.untilFound}
+	if s.tiers && !s.drawsNodes() {
 		return share.OnlyTiers()
+	}
+	for ingredient, isForced := range map[sim.Mix]bool{sim.WithRacks: s.racks, sim.WithQueues: s.queues,
+		sim.WithLastingFault: s.lasting, sim.WithTiers: s.tiers} {
+		if isForced {
+			share.Forced |= ingredient
+		}
 	}
 	return share
 }
@@ -203,16 +213,10 @@ func (s *simFlags) runOne(out io.Writer) error {
 // seedFlags returns the flags that run the seed again.
 func (s *simFlags) seedFlags() string {
 	flags := ""
-	if s.racks {
-		flags = " --racks"
+	for _, flag := range s.share().WorldFlags() {
+		flags += " " + flag
 	}
-	if s.queues {
-		flags = " --queues"
-	}
-	if s.lasting {
-		flags = " --lasting"
-	}
-	if s.nodes > 1 || (s.nodes == 1 && (s.queues || s.lasting)) {
+	if s.nodes > 1 || (s.nodes == 1 && s.drawsNodes()) {
 		flags += fmt.Sprintf(" --nodes %d", s.nodes)
 	}
 	return flags + fmt.Sprintf(" --seed %d", s.seed)

@@ -33,7 +33,7 @@ type Mutant struct {
 }
 
 // World is the kind of world in which a bug is looked for: a number of nodes, Links, Racks,
-// Queues or Lasting.
+// Queues, Lasting or Swarm.
 type World int
 
 // Links is the world of package links, with two ends of a link.
@@ -48,15 +48,20 @@ const Queues World = -2
 // Lasting is the world of sim.DrawLasting, with a fault that stays.
 const Lasting World = -3
 
+// Swarm is the world of sim.DrawSwarm, with any mix of features and faults.
+const Swarm World = -4
+
 // share returns a share of the world's seeds that has none yet.
 func (w World) share() sim.Share {
-	return sim.Share{Stride: 1, Nodes: max(int(w), 0), Links: w == Links, Racks: w == Racks, Queues: w == Queues,
-		Lasting: w == Lasting}
+	forced := map[World]sim.Mix{Racks: sim.WithRacks, Queues: sim.WithQueues, Lasting: sim.WithLastingFault}
+	return sim.Share{Stride: 1, Nodes: max(int(w), 0), Links: w == Links, Forced: forced[w], Swarm: w == Swarm}
 }
 
-// String returns "links", "racks", "queues", "lasting", "1 node" or "3 nodes".
+// String returns "links", "racks", "queues", "lasting", "swarm", "1 node" or "3 nodes".
 func (w World) String() string {
 	switch w {
+	case Swarm:
+		return "swarm"
 	case Racks:
 		return "racks"
 	case Queues:

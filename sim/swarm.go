@@ -1,0 +1,201 @@
+package sim
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/sim/workload"
+)
+
+// swarm draws a scenario from a mix. Each ingredient adds its own topics and clients, and may
+// change the topics of the ingredients before it.
+type swarm struct {
+	*Scenario
+	mix Mix
+}
+
+// DrawSwarm makes the scenario of a seed with these ingredients. With 0 nodes the seed draws their
+// number.
+func DrawSwarm(seed uint64, nodes int, mix Mix) *Scenario {
+	s := swarm{calmScenario(seed, nodes), mix}
+	for i, step := range []struct {
+		needs Mix
+		draw  func(*rand.Rand)
+	}{
+		{0, s.drawNodes},
+		{WithQueues, s.addQueue}, // its topics must be the first two
+		{WithTransactions, s.addTransactions},
+		{WithNATS, s.addNATS},
+		{WithCompaction, s.addCompaction},
+		{WithTiers, s.addTiers},
+		{0, s.addPlainTopic},
+		{WithLastingFault, s.drawLastingTopic},
+		{WithPassingFaults, s.addPassingFaults},
+		{0, s.drawHabits},
+	} {
+		if mix.Has(step.needs) {
+			step.draw(stream(seed, fmt.Sprint("swarm/", i)))
+		}
+	}
+	return s.Scenario
+}
+
+func (s swarm) replicas() int { return min(s.Nodes, 3) }
+
+// drawNodes draws the size of the cluster, its racks, and its timeouts or its lasting fault.
+func (s swarm) drawNodes(r *rand.Rand) {
+	if s.mix.Has(WithRacks) && s.Nodes < len(rackNames) {
+		s.Nodes = pickInt(r, 3, 3, 5, 6)
+	}
+	s.Millis = pickInt(r, 3000, 6000)
+	if s.mix.Has(WithLastingFault) {
+		s.Lasting = &Lasting{EndsOthers: true}
+		s.drawLastingFault(r)
+	} else {
+		if s.Nodes == 0 {
+			s.Nodes = pickInt(r, 1, 3, 3, 3, 3, 4, 5)
+		}
+		s.drawDisk(r)
+		s.drawSessionTimeouts(r)
+		s.Broker["log.retention.check.interval.ms"] = "300"
+	}
+	s.Broker["min.insync.replicas"] = fmt.Sprint(min(s.Nodes, 2))
+	s.Racks = nil
+	if s.mix.Has(WithRacks) {
+		s.spreadOverNearRacks()
+		s.Racks.Losses = []RackLoss{{Rack: pick(r, rackNames...), Kind: rackOutages[r.IntN(len(rackOutages))]}}
+	}
+}
+
+// addQueue adds a share group. In half of the worlds retention reaches its jobs while they wait.
+func (s swarm) addQueue(r *rand.Rand) {
+	s.addLastingQueue(r, s.replicas())
+	s.Declared = true
+	s.Recoveries = 0 // no worker is left to see what they undo
+	jobs := s.Topics[0].Configs
+	jobs["segment.bytes"] = "2048"
+	if r.IntN(2) == 0 {
+		jobs["retention.ms"] = pick(r, "500", "2000")
+		jobs["segment.ms"] = "1000"
+	}
+	if g := &s.ShareGroups[0]; g.IsQueue() {
+		g.HoldsRetention = r.IntN(2) == 0
+	}
+	if s.Lasting == nil {
+		s.changeClients(workload.Worker, func(w *workload.Spec) { w.Mishaps = pickInt(r, 0, 10, 30) })
+	}
+}
+
+func (s swarm) addTransactions(r *rand.Rand) {
+	s.addLastingChain(r, s.replicas())
+	s.changeClients(workload.JobProducer, func(p *workload.Spec) {
+		p.Version = int16(r.IntN(3))
+		p.WaitMillis = 5000
+	})
+}
+
+func (s swarm) addNATS(r *rand.Rand) {
+	if s.Lasting != nil {
+		s.addLastingStreamer(s.replicas())
+		return
+	}
+	s.Broker["nats.listener"] = "127.0.0.1:4222"
+	kinds := []workload.Kind{workload.Bucket, workload.Deleter, workload.Mirrorer}
+	for _, kind := range []workload.Kind{workload.Streamer, kinds[r.IntN(len(kinds))]} {
+		s.Clients = append(s.Clients, workload.Spec{Name: string(kind), Kind: kind, PaceMillis: 400, Copies: s.replicas()})
+	}
+}
+
+// addCompaction adds a compacted topic, and has the state of coordinators compacted early.
+func (s swarm) addCompaction(r *rand.Rand) {
+	s.Broker["log.cleaner.backoff.ms"] = "200"
+	s.Broker["offsets.topic.segment.bytes"] = "20000"
+	s.Broker["transaction.state.log.segment.bytes"] = "20000"
+	s.Topics[s.addBusyTopic(r, "compacted")].compact(r)
+}
+
+// addTiers adds a tiered topic. In half of the worlds the topics of chains, streams and queues are
+// tiered too.
+func (s swarm) addTiers(r *rand.Rand) {
+	s.drawStore(r)
+	s.Broker["remote.storage.upload.interval.ms"] = pick(r, "400", "2000")
+	s.Broker["remote.storage.collect.interval.ms"] = "1000"
+	s.Broker["log.retention.check.interval.ms"] = "500"
+	maps.Copy(s.Topics[s.addBusyTopic(r, "tiered")].Configs, workload.TieredConfigs())
+	s.Clients[len(s.Clients)-1].Cold = s.Lasting == nil
+	if r.IntN(2) == 0 {
+		return
+	}
+	for i := range s.Clients {
+		s.Clients[i].Tiered = true
+	}
+	if s.mix.Has(WithQueues) {
+		maps.Copy(s.Topics[0].Configs, workload.TieredConfigs())
+		s.Topics[0].Configs["segment.bytes"] = "2048"
+	}
+}
+
+// addBusyTopic adds a partition whose segments roll often, its producer, and then its consumer. It
+// returns the topic's index.
+func (s swarm) addBusyTopic(r *rand.Rand, name string) int {
+	topic := len(s.Topics)
+	s.Topics = append(s.Topics, lastingTopic(1, s.replicas()))
+	s.Topics[topic].Configs["segment.bytes"] = "2048"
+	writer := s.lastingWriter(name+"-producer", topic)
+	writer.Records = 10
+	writer.PaceMillis = 250
+	s.Clients = append(s.Clients, writer, tailReader(name+"-reader", topic, 0, int16(pickInt(r, 11, 13, 16))))
+	return topic
+}
+
+// addPlainTopic adds the topic that every world has, and a consumer group to some.
+func (s swarm) addPlainTopic(r *rand.Rand) {
+	hasGroup := r.IntN(3) == 0
+	if s.Lasting != nil {
+		s.addServedTopic(r, s.replicas(), hasGroup)
+		return
+	}
+	if topic := s.addBusyTopic(r, "plain"); hasGroup {
+		s.addLastingGroup(r, topic)
+	}
+}
+
+// addPassingFaults adds a mix of the faults of nodes and links, and the faults of other ingredients.
+func (s swarm) addPassingFaults(r *rand.Rand) {
+	mixes := slices.Concat(clusterFaultMixes[1:], networkFaultMixes, diskLossMixes)
+	mix := slices.Concat(mixes[r.IntN(len(mixes))], []FaultKind{Throttle, ProxyDrop})
+	if s.Racks != nil {
+		mix = append(mix, rackOutages[r.IntN(len(rackOutages))])
+	}
+	if s.Nodes == 1 {
+		mix = []FaultKind{Power, Kill, KillAndPower, Restart, Full, Slow, SyncError, Throttle, ProxyDrop}
+	}
+	for range 1 + r.IntN(4) {
+		draw := s.drawClusterFault
+		if s.Nodes == 1 {
+			draw = s.drawFault
+		}
+		s.Faults = append(s.Faults, draw(r, mix[r.IntN(len(mix))]))
+	}
+	if s.hasStore() {
+		s.drawTierFaults(r)
+	}
+}
+
+// drawHabits makes the clients steady for a lasting fault. Other worlds are short, so their clients
+// are quick and impatient.
+func (s swarm) drawHabits(r *rand.Rand) {
+	for i := range s.Clients {
+		c := &s.Clients[i]
+		if s.Lasting != nil {
+			*c = s.steady(*c, message.NodeID(pickInt(r, int(s.Lasting.Node), 1+r.IntN(s.Nodes))))
+			continue
+		}
+		c.PaceMillis = max(c.PaceMillis/4, min(c.PaceMillis, 20))
+		c.PatienceMillis = pickInt(r, 1000, 2000)
+		c.WaitMillis = min(c.WaitMillis, 3000)
+	}
+}
