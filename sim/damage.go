@@ -18,6 +18,10 @@ import (
 // damageFiles damages files of a node after a clean shutdown, when all of them are synced. It flips
 // single bits, or fills a sector with noise or with bytes of another place.
 func (n *nemesis) damageFiles(h *host, f Fault) {
+	if slices.Contains(fileLosses, f.Kind) {
+		n.loseFile(h, f)
+		return
+	}
 	chance := n.trial.Rand("damage")
 	disk := h.Disk
 	for range f.Times {

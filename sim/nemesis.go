@@ -181,7 +181,7 @@ func (n *nemesis) inject(f Fault) {
 		h.Kill()
 		t.start(h)
 		n.later(duration, func() { n.powerLoop(h, 0, duration) })
-	case Rot, Garbled, Misdirected:
+	case Rot, Garbled, Misdirected, FileMissing, FileEmpty, FileShort:
 		if !h.diskFailed {
 			h.shutdownDue = true
 			h.downFor = duration
@@ -201,9 +201,7 @@ func (n *nemesis) inject(f Fault) {
 	case Cut:
 		t.Net.Cut(h.ID)
 	case ProxyDrop:
-		for _, h := range t.hosts {
-			t.Net.Cut(h.ID)
-		}
+		t.Net.CutAll()
 	case Throttle:
 		n.throttle(h, duration)
 	case Full:

@@ -35,6 +35,7 @@ func DrawSwarm(seed uint64, nodes int, mix Mix) *Scenario {
 		{WithLastingFault, s.drawLastingTopic},
 		{WithPassingFaults, s.addPassingFaults},
 		{0, s.drawHabits},
+		{WithPassingFaults, s.addFileLoss},
 	} {
 		if mix.Has(step.needs) {
 			step.draw(stream(seed, fmt.Sprint("swarm/", i)))
@@ -91,6 +92,7 @@ func (s swarm) addQueue(r *rand.Rand) {
 
 func (s swarm) addTransactions(r *rand.Rand) {
 	s.addLastingChain(r, s.replicas())
+	s.changeClients(workload.Copier, func(c *workload.Spec) { c.PaceMillis /= 3 }) // it has to catch up
 	s.changeClients(workload.JobProducer, func(p *workload.Spec) {
 		p.Version = int16(r.IntN(3))
 		p.WaitMillis = 5000
@@ -182,6 +184,15 @@ func (s swarm) addPassingFaults(r *rand.Rand) {
 	}
 	if s.hasStore() {
 		s.drawTierFaults(r)
+	}
+}
+
+// addFileLoss takes a file from a replica in half of the clusters that keep their disks. That happens
+// late, when the logs have several segments.
+func (s swarm) addFileLoss(r *rand.Rand) {
+	if s.Nodes >= 3 && !s.hasFault(Wipe, Replace) && r.IntN(2) == 0 {
+		s.Faults = append(s.Faults, Fault{Kind: fileLosses[r.IntN(len(fileLosses))], Path: pick(r, "", ".log", ".log"),
+			AtMillis: s.Millis/2 + r.IntN(s.Millis/2), Node: message.NodeID(1 + r.IntN(s.Nodes)), ForMillis: 50})
 	}
 }
 

@@ -7,6 +7,7 @@
 package network
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -53,6 +54,8 @@ type Network struct {
 	seed      uint64
 	opts      Options
 	listeners map[message.NodeID]*listener
+	// orphans are connections whose node has gone without closing them.
+	orphans []*Conn
 }
 
 // listener accepts the connections of a node's clients.
@@ -89,7 +92,9 @@ func (n *Network) Close(node message.NodeID, silent bool) {
 	delete(n.listeners, node)
 	for _, c := range slices.Clone(d.conns) {
 		c.closeNode(kafka.Closed{Err: errReset, ByNode: true})
-		if !silent {
+		if silent {
+			n.orphans = append(n.orphans, c)
+		} else {
 			c.closeClientLater()
 		}
 	}
@@ -104,6 +109,17 @@ func (n *Network) Cut(node message.NodeID) {
 	for _, c := range slices.Clone(d.conns) {
 		c.reset()
 	}
+}
+
+// CutAll resets every connection, as a proxy in front of all nodes does.
+func (n *Network) CutAll() {
+	for _, node := range slices.Sorted(maps.Keys(n.listeners)) {
+		n.Cut(node)
+	}
+	for _, c := range n.orphans {
+		c.closeClient()
+	}
+	n.orphans = nil
 }
 
 // Connections returns how many connections a node has.
