@@ -70,6 +70,36 @@ func TestVerifyCountsWhatIsThere(t *testing.T) {
 	}
 }
 
+func TestVerifyFindsALostSegment(t *testing.T) {
+	const first = folder + "/00000000000000000000.log"
+	whole := batches(t, 0)
+	for _, c := range []struct {
+		bytes            int
+		renamedTo, lacks string
+	}{
+		{len(whole), "", ""},
+		{len(whole) / 2, "", "offsets 2 to 3"},
+		{0, "", "offsets 0 to 3"},
+		{len(whole), folder + "/gone", "offsets 0 to 3"},
+		{len(whole), first + ".cleaned", ""},
+	} {
+		files := written(t, whole[:c.bytes], batches(t, 4))
+		if c.renamedTo != "" {
+			if err := files.Rename(first, c.renamedTo); err != nil {
+				t.Fatal(err)
+			}
+		}
+		all, err := ListPartitions(files)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := Verify(files, all[0], 8, 1<<20)
+		if got := strings.Join(r.Damage, ""); err != nil || (got == "") != (c.lacks == "") || !strings.Contains(got, c.lacks) {
+			t.Errorf("%+v: the damage is %q, and the error %v", c, got, err)
+		}
+	}
+}
+
 // Verify detects every changed byte, except in the fields that no checksum covers, base offset and
 // leader epoch, if their new value is possible.
 func TestVerifyNoticesEveryFlippedBit(t *testing.T) {

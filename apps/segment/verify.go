@@ -2,8 +2,11 @@ package segment
 
 import (
 	"errors"
+	"fmt"
+	"path"
 
 	"github.com/troupe-broker/troupe/persistence/journal"
+	"github.com/troupe-broker/troupe/persistence/log"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -38,10 +41,18 @@ func RecoveryPoints(files vfs.FS) (map[string]int64, error) {
 func Verify(files vfs.FS, p Partition, recoveryPoint int64, maxDecompressedBytes int) (Report, error) {
 	r := Report{Partition: p.Name(), Segments: len(p.Segments), First: -1}
 	var plain []byte
+	endsInDamage := false
 	for _, s := range p.Segments {
+		if s.Base <= recoveryPoint && !endsInDamage {
+			if err := r.checkHoleBefore(files, s); err != nil {
+				return r, err
+			}
+		}
 		if r.First < 0 {
 			r.First = s.Base
-			r.Next = s.Base
+		}
+		if r.Batches == 0 || s.Base <= recoveryPoint {
+			r.Next = max(r.Next, s.Base)
 		}
 		r.Bytes += s.Size
 		fileEnd := r.Next
@@ -61,6 +72,7 @@ func Verify(files vfs.FS, p Partition, recoveryPoint int64, maxDecompressedBytes
 			}
 			return nil
 		})
+		endsInDamage = err != nil
 		var flaw *Corruption
 		switch {
 		case err == nil:
@@ -73,6 +85,15 @@ func Verify(files vfs.FS, p Partition, recoveryPoint int64, maxDecompressedBytes
 		}
 	}
 	return r, nil
+}
+
+// checkHoleBefore reports the offsets that are lost between the batches so far and a segment.
+func (r *Report) checkHoleBefore(files vfs.FS, s Segment) error {
+	first, found, err := log.StoredHole(files, path.Dir(s.Path), r.Next, s.Base)
+	if found {
+		r.Damage = append(r.Damage, fmt.Sprintf("%s: offsets %d to %d before it are missing", s.Path, first, s.Base-1))
+	}
+	return err
 }
 
 // checkRecords decodes every record of a batch.

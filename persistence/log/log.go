@@ -97,7 +97,9 @@ type Log struct {
 	config Config
 	// class is that of the next appends.
 	class vfs.Class
-	tail  vfs.TailWriter
+	// hasDamagedCopy: see KeepDamagedCopy.
+	hasDamagedCopy bool
+	tail           vfs.TailWriter
 
 	// layout changes rarely and is shared with the views.
 	layout *layout

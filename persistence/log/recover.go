@@ -30,11 +30,11 @@ type Recovery struct {
 // Open recovers the longest valid prefix. If the directory is missing, the log is empty and starts
 // at opts.LogStart.
 //
-// Open trusts the segments that lie wholly below the recovery point and does not read them: a later
-// read finds their damage. It reads the segment that holds the recovery point from the last index
-// entry below that point on, and everything above. There it checks that checksums are right, that
-// offsets have no gaps and that leader epochs do not fall. If the process is killed during Open,
-// the next Open has the same result.
+// Of the segments that lie wholly below the recovery point, Open checks only that none is missing
+// or short: a later read finds other damage. It reads the segment that holds the recovery point
+// from the last index entry below that point on, and everything above. There it checks that
+// checksums are right, that offsets have no gaps and that leader epochs do not fall. If the process
+// is killed during Open, the next Open has the same result.
 func Open(opts Options, now time.Time) (*Log, Recovery, error) {
 	if opts.Unreadable == nil {
 		opts.Unreadable = &Unreadable{}
@@ -146,7 +146,6 @@ func (r *recovery) run(start int64) error {
 // there returns the damage.
 func (r *recovery) fillMissingFront(found []*segment, start int64) ([]*segment, error) {
 	l, lost := r.log, found[0].base
-	r.report.Quarantine = append(r.report.Quarantine, logview.Damaged{File: l.dir.name, First: start, Next: lost, Why: "the first segments are missing"})
 	seg := newSegment(l.dir, start)
 	seg.bound = lost
 	_, err := seg.log.create()
@@ -186,6 +185,7 @@ func (r *recovery) listSegments() ([]*segment, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.log.hasDamagedCopy = slices.ContainsFunc(names, isDamagedCopy)
 	found := []*segment{}
 	for _, name := range names {
 		base, ext, ok := parseSegmentName(name)
@@ -225,6 +225,9 @@ func (r *recovery) loadSegments(found []*segment) error {
 		if seg.base <= r.recoveryPoint {
 			first = i
 		}
+	}
+	if err := r.checkSealed(found[:first]); err != nil {
+		return err
 	}
 	if err := r.loadEpochs(); err != nil {
 		return err

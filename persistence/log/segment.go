@@ -235,10 +235,9 @@ func (p *segmentView) knownDamageAt(w *walker) *logview.Damaged {
 	return nil
 }
 
-// missingEnd is the damage of a sealed segment that ends too early. In a log with gaps it cannot be
-// detected.
+// missingEnd is the damage of a sealed segment that ends too early.
 func (s *segment) missingEnd(next int64, r rules) []logview.Damaged {
-	if r.gaps || next >= s.bound {
+	if !isHole(next, s.bound, r.gaps) {
 		return nil
 	}
 	return []logview.Damaged{{File: s.log.path(), From: s.size, To: s.size, First: next, Next: s.bound, Why: "the batches up to the next segment are missing"}}
