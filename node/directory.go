@@ -176,20 +176,20 @@ func parseFormat(content string) (Format, error) {
 	}
 	version, err := strconv.Atoi(values["format"])
 	if err != nil {
-		return Format{}, fmt.Errorf("its file %q is damaged: it should say format=%d", formatFile, formatVersion)
+		return Format{}, fmt.Errorf("%w: it should say format=%d", errFormatDamaged, formatVersion)
 	}
 	if version > formatVersion {
 		return Format{}, fmt.Errorf("it has format %d, written by a newer Troupe, and this one knows formats up to %d: use the newer program", version, formatVersion)
 	}
 	id, err := strconv.ParseInt(values["node.id"], 10, 32)
 	if err != nil {
-		return Format{}, fmt.Errorf("its file %q is damaged: it should say node.id=NUMBER", formatFile)
+		return Format{}, fmt.Errorf("%w: it should say node.id=NUMBER", errFormatDamaged)
 	}
 	f := Format{Version: version, Node: message.NodeID(id), Cluster: values["cluster.id"], Promised: values["cluster.founded"] == "false"}
 	for _, e := range setting.Elements(values["cluster.founders"]) {
 		n, err := strconv.ParseInt(e, 10, 32)
 		if err != nil || n < 0 {
-			return Format{}, fmt.Errorf("its file %q is damaged: it should say cluster.founders=NUMBER,NUMBER", formatFile)
+			return Format{}, fmt.Errorf("%w: it should say cluster.founders=NUMBER,NUMBER", errFormatDamaged)
 		}
 		f.Founders = append(f.Founders, message.NodeID(n))
 	}
@@ -205,7 +205,8 @@ func (f *Format) parseDirectories(values map[string]string) (err error) {
 		f.Directories, err = append(f.Directories, id), errors.Join(err, wrong)
 	}
 	if err != nil || f.Directories != nil && len(f.Directories) != len(f.Founders) {
-		return fmt.Errorf("its file %q is damaged: it should say directory.id=ID and cluster.directories=ID,ID with 22 letters each", formatFile)
+		return fmt.Errorf("%w: it should say directory.id=ID and cluster.directories=ID,ID with 22 letters each",
+			errFormatDamaged)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func (m Machine) Start(ctx context.Context, c *Config, logs io.Writer) (*Node, e
 	n := &Node{ctx: ctx, config: c, machine: m, log: c.Logger(logs), failed: make(chan struct{}), actorsReady: make(chan struct{}),
 		closed: make(chan struct{}), imageChanges: make(chan struct{}, 1)}
 	if err := n.start(); err != nil {
-		return nil, errors.Join(err, n.Close())
+		return nil, withDamageRemedy(errors.Join(err, n.Close()))
 	}
 	return n, nil
 }

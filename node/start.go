@@ -496,7 +496,7 @@ func (n *Node) awaitReady() error {
 				continue
 			}
 			if _, down := ask(n.stage, message.ControllerAt(n.config.ID), &message.DescribeQuorum{}, time.Second).(*stage.Down); down {
-				return errors.New("the metadata cannot be read: the log lines above say why")
+				return errMetadataUnreadable
 			}
 		}
 	}
