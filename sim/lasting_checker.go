@@ -40,6 +40,14 @@ func (r *lastingRun) unhealthy() string {
 			}
 		}
 	}
+	t.checker.repaired = map[partitionCopy]bool{}
+	for _, topic := range t.history.Topics {
+		for _, of := range topic.Partitions {
+			if _, p := img.Partition(of.ID()); p != nil && t.checker.unrepaired(p, of) != "" {
+				return fmt.Sprintf("%s is not repaired", of)
+			}
+		}
+	}
 	return t.checker.missingReplicas(img)
 }
 

@@ -62,6 +62,18 @@ func (n *nemesis) noteLostOffsets(h *host, p *check.Partition, file string) {
 		}
 	}
 	n.trial.history.Damaged(p, first, slices.Min(ends))
+	// Clients rarely miss such a segment, since they soon write each key again.
+	isSealed := err == nil && len(ends) > 1 && slices.Min(ends[1:]) <= ends[0]
+	if isSealed && p.Topic.Compacted && p.Topic.UnlimitedRetention() {
+		n.trial.unreportedHole = path.Dir(file) + "/"
+	}
+}
+
+// checkHoleReported requires that a node has logged the loss of a compacted log's segment.
+func (t *trial) checkHoleReported() {
+	if t.unreportedHole != "" && !t.ended() {
+		t.fail(check.DamageIsNamed, "%s has lost a segment, and its node has not reported that.", t.unreportedHole)
+	}
 }
 
 func shorten(disk *vfs.MemoryFS, path string, size int64) error {

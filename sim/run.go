@@ -185,6 +185,7 @@ func (t *trial) auditAndRecover() {
 	t.auditSchemas()
 	t.lastStable.checkCompacted()
 	t.checkLeftovers()
+	t.checkHoleReported()
 	var before *workload.Audit
 	for i := range t.scenario.Recoveries {
 		if t.ended() {

@@ -44,6 +44,8 @@ type trial struct {
 	damagedVital []string
 	// damageReported: a node has named one of them in its log or in the error of its start.
 	damageReported bool
+	// unreportedHole is the folder of a log with a lost segment, until a node names it in its log.
+	unreportedHole string
 	// endedEarly: such a node cannot serve, and the run ends without a violation.
 	endedEarly bool
 	logStarts  logStarts
@@ -283,6 +285,9 @@ func (t *trial) ended() bool { return t.endedEarly || t.history.Violation() != n
 
 // scanLogLine looks for the names of damaged files in what a node reports.
 func (t *trial) scanLogLine(line string) {
+	if strings.Contains(line, t.unreportedHole) {
+		t.unreportedHole = ""
+	}
 	for _, path := range t.damagedVital {
 		t.damageReported = t.damageReported || strings.Contains(line, path)
 	}

@@ -77,8 +77,8 @@ type Ahead struct {
 type FollowerDiskFull struct{ LeaderEpoch int32 }
 
 // RepairFetch asks another replica of the partition for the batches with the offsets from From up
-// to Next, which are damaged on the sender's disk. Either of the two may lead. Only committed
-// records are asked for and returned: they are the same in every copy.
+// to Next, which are damaged on the sender's disk. Only committed records are returned. With a Next
+// of 0, a follower asks to empty its log (actors/partition/recopy.go); earlier releases refuse.
 type RepairFetch struct {
 	// LeaderEpoch must be the current one on both sides.
 	LeaderEpoch int32

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
 
@@ -17,9 +18,9 @@ import (
 )
 
 // mustFetch reports whether this replica is a follower that has no fetch at its leader, has none
-// scheduled, and does not rest.
+// scheduled, and neither rests nor leaves the ISR.
 func (p *Partition) mustFetch() bool {
-	return p.replica.Follows() && p.fetcher.idle() && !p.replica.Rests(p.phase == open)
+	return p.replica.Follows() && p.fetcher.idle() && !p.replica.Rests(p.phase == open) && !p.repairs.recopy.isLeaving
 }
 
 // fetch asks the leader for the records after the log's end, unless it was asked already. That
@@ -127,6 +128,9 @@ func (p *Partition) applyFetched(c stage.Context, m *message.ReplicaFetched) {
 	case err == nil:
 		p.fetcher.backoff = 0
 	case vfs.Shortage(err):
+		if errors.Is(err, vfs.ErrDiskFull) { // the leader has proved that it has all those records
+			p.localLog().deleteDamagedCopy(c)
+		}
 		p.reportDiskFull(c)
 		p.fetcher.backOff(c, p.carried.FetchBackoffMax)
 	default:

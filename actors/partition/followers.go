@@ -77,7 +77,7 @@ func (p *Partition) serveFetch(c stage.Context, from stage.Caller, m *message.Re
 		if p.repairs.truncatesDamaged(m, answer) {
 			answer = p.replica.EmptyFetched(message.KafkaStorageError, -1)
 			if slices.Contains(p.replica.Leadership().ISR, node) {
-				p.resignLeadership(c, "leadership resigned: records are damaged here that another replica has", &p.repairs.damaged[0])
+				p.resignLeadership(c, damagedLeaderEvent, &p.repairs.damaged[0])
 			}
 		}
 		p.producers.attach(answer, &p.replica)

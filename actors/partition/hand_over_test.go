@@ -8,10 +8,10 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
-func TestHandOversForDamageWaitAndEnd(t *testing.T) {
-	var b blockedLoad
+func TestHandOversForDamageEnd(t *testing.T) {
+	var b handOvers
 	var got []int64
-	for _, second := range []int64{0, 2, 3, 13, 23, 33, 63, 300, 303} {
+	for _, second := range []int64{3, 13, 23, 33, 63, 303} {
 		if b.handsOver(time.Unix(second, 0), true) {
 			got = append(got, second)
 		}
@@ -23,7 +23,7 @@ func TestHandOversForDamageWaitAndEnd(t *testing.T) {
 
 func TestEachFollowerGetsAHandOver(t *testing.T) {
 	for i, want := range [handOversMax][]message.NodeID{nil, {3}, {2}} {
-		b := blockedLoad{handOvers: i + 1}
+		b := handOvers{count: i + 1}
 		if got := b.passedOver([]message.NodeID{3, 2}); !slices.Equal(got, want) {
 			t.Errorf("hand-over %d passes over %v, want %v", i+1, got, want)
 		}

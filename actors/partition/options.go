@@ -78,6 +78,8 @@ type carried struct {
 	committed int64
 	// servedEpoch is the last leader epoch in which the open log has agreed with the metadata.
 	servedEpoch int32
+	// recopyEpoch is the leader epoch in which this process last set a damaged log aside.
+	recopyEpoch int32
 	// unproven: the log may be an older copy.
 	unproven bool
 	// dormant: the broker actor was sent ReplicaDormant, and no WakeReplica since.

@@ -97,6 +97,8 @@ type activity struct {
 	truncation truncation
 	// setAside copies committed records before they are truncated.
 	setAside setAside
+	// proof is this leader's check of its whole log; nil if no follower has asked for it.
+	proof *logProof
 	// tiers is the state of this leader towards the object store.
 	tiers tiers
 
@@ -181,6 +183,7 @@ func (p *Partition) Receive(c stage.Context) {
 		return
 	}
 	p.dispatch(c)
+	recopier{p}.finish(c)
 	if p.carried.unproven {
 		p.advanceComparison(c)
 	}
@@ -253,7 +256,8 @@ func (p *Partition) dispatch(c stage.Context) {
 		p.watermarkLowered(c)
 	case *truncatedLog:
 		p.logTruncated(c, m)
-	case *repairRead, *message.RepairFetched, *logview.Damaged, *scrubbed, *retryRepair:
+	case *repairRead, *message.RepairFetched, *logview.Damaged, *scrubbed, *retryRepair, *checkDamage, *logProved,
+		*damagedCopyDeleted:
 		p.receiveRepair(c)
 	case *checkISR, *message.NodeUnreachable, *message.PartitionsAltered, *successorMissing, *patienceOver,
 		*message.DiskRoom:
@@ -352,8 +356,13 @@ func (p *Partition) receiveRepair(c stage.Context) {
 		p.repairFetched(c, m)
 	case *logview.Damaged:
 		p.handleRequest(c, request{message: m})
-		if p.repairs.blocked.resigns(c, p.localLog(), &p.replica) {
-			p.resignLeadership(c, "leadership resigned: records are damaged here that another replica has", m)
+	case *checkDamage:
+		recopier{p}.checkDamage(c)
+	case *logProved:
+		recopier{p}.proved(c, m)
+	case *damagedCopyDeleted:
+		if m.err != nil {
+			c.Log().Warn("damaged copy of a log not deleted", "topic", p.replica.Leadership().TopicName, "err", m.err)
 		}
 	case *scrubbed:
 		p.scrubbed(c, m)
@@ -521,6 +530,8 @@ func (p *Partition) requestFailed(c stage.Context) {
 		p.watermarkLowered(c)
 	case p.tiers.awaits(id):
 		p.receiveTier(c)
+	case id == p.repairs.recopy.request:
+		recopier{p}.answered(c, message.RequestTimedOut)
 	case id == p.repairs.request:
 		p.repairs.retryLater(c, p.carried.FetchBackoffMax)
 	case p.quotas.failed(c, p.carried.FetchBackoffMax):
@@ -550,6 +561,8 @@ func (p *Partition) setLeadership(c stage.Context, m *message.Leadership) {
 		p.followers.isrRequest = 0
 		p.followers.patienceRuns = false
 		p.repairs.request = 0
+		p.repairs.recopy.reset()
+		p.proof = nil
 		p.doubtfulTxns = doubtfulTxns{}
 		p.compaction.freshCopies = nil
 		p.quotas[message.FollowerReplicationQuota] = quotaRequest{}

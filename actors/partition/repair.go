@@ -30,8 +30,9 @@ type repairs struct {
 	scrubbing      bool
 	// The log was read and checked up to scrubbedTo. The next sweep continues there.
 	scrubbedTo int64
-	// blocked decides when damage makes the leader resign.
-	blocked blockedLoad
+	// handOvers and recopy deal with damage that stays, in a leader and in a follower.
+	handOvers handOvers
+	recopy    recopy
 }
 
 const (
@@ -62,6 +63,20 @@ func (r *repairs) forgetBelow(start int64) {
 	if r.request == 0 {
 		r.damaged = slices.DeleteFunc(r.damaged, func(d logview.Damaged) bool { return d.Next <= start })
 	}
+}
+
+// forgetAbsent forgets damage that was deleted or truncated, and reports whether there was any. A
+// reader with an old view can still report it.
+func (r *repairs) forgetAbsent(l localLog) bool {
+	before := len(r.damaged)
+	r.damaged = slices.DeleteFunc(r.damaged, func(d logview.Damaged) bool {
+		return d.Next <= l.Start() || d.First >= l.End() || (isMissing(d) && !l.IsMissing(d.Next-1))
+	})
+	if len(r.damaged) == before {
+		return false
+	}
+	r.request = 0 // it was for the range that came first
+	return true
 }
 
 // truncatesDamaged reports whether the answer would make a follower truncate records that are
@@ -95,12 +110,13 @@ func (r *repairs) add(c stage.Context, l localLog, found ...logview.Damaged) {
 
 // fetch asks another replica for the first damaged part, once it is known to be committed.
 func (r *repairs) fetch(c stage.Context, l localLog) {
+	r.recopy.watch(c, l, r.damaged)
 	others := repairSources(l.leadership, c.Self().Node)
 	if !l.open || r.request != 0 || r.retryScheduled || len(r.damaged) == 0 || len(others) == 0 {
 		return
 	}
 	d := &r.damaged[0]
-	if d.From == d.To || d.Next > l.shared {
+	if isMissing(*d) || d.Next > l.shared {
 		r.retryLater(c, l.carried.FetchBackoffMax)
 		return
 	}
@@ -183,6 +199,7 @@ func (r *repairs) write(c stage.Context, l localLog, batches []byte) error {
 		return err
 	}
 	c.Log().Warn("log repaired from another replica", "topic", l.leadership.TopicName, "first", d.First, "bytes", len(batches))
+	r.recopy.checks = 0
 	r.damaged = r.damaged[1:]
 	if rest.To > 0 {
 		r.damaged = slices.Insert(r.damaged, 0, rest)
@@ -265,6 +282,10 @@ func (p *Partition) damageFound(c stage.Context, found ...logview.Damaged) {
 // repairFetched repairs the log with the records of another replica, and has them synced.
 func (p *Partition) repairFetched(c stage.Context, m *message.RepairFetched) {
 	r, l := &p.repairs, p.localLog()
+	if r.recopy.request != 0 && c.Answers() == r.recopy.request {
+		recopier{p}.answered(c, m.Code)
+		return
+	}
 	if !r.fetched(c, l, m) {
 		return
 	}

@@ -13,6 +13,10 @@ import (
 
 // serveRepair reads the records that another replica has lost.
 func (p *Partition) serveRepair(c stage.Context, from stage.Caller, m *message.RepairFetch) {
+	if m.Next == 0 {
+		c.Answer(from, &message.RepairFetched{Code: recopier{p}.release(c, from.Address.Node, m.LeaderEpoch)})
+		return
+	}
 	code := message.OK
 	switch leadership := p.replica.Leadership(); {
 	case m.LeaderEpoch < leadership.LeaderEpoch:

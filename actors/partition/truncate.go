@@ -29,6 +29,8 @@ type truncation struct {
 	// producers is a snapshot at To, which the leader of leaderEpoch has sent; nil if there is none.
 	producers   []byte
 	leaderEpoch int32
+	// isDamaged: the log is emptied to be copied anew, and its segments are kept meanwhile.
+	isDamaged bool
 }
 
 const (
@@ -84,7 +86,7 @@ func (t *truncation) finish(c stage.Context, l localLog, disk *commits, r *repli
 // node leads meanwhile: a restart would replay it from the journal.
 func (p *Partition) truncate(c stage.Context, t truncation) {
 	l := p.localLog()
-	if t.Fully || t.To < l.End() {
+	if !t.isDamaged && (t.Fully || t.To < l.End()) {
 		c.Log().Info("log truncated: it diverges from the leader's", "topic", l.leadership.TopicName, "end", l.End(), "to", t.To, "fully", t.Fully)
 	}
 	// No fetch outlasts the log that it has compared.
@@ -143,6 +145,11 @@ type truncatedLog struct{ *openedLog }
 // deleted.
 func truncateLog(l *log.Log, t truncation, files vfs.FS, dir string, loader *producers.Loader) *openedLog {
 	f := &openedLog{log: l}
+	if t.isDamaged {
+		if err := l.KeepDamagedCopy(); err != nil {
+			return f.failed(fmt.Errorf("set %s aside: %w", dir, err))
+		}
+	}
 	var err error
 	if t.Fully {
 		err = errors.Join(removeSnapshot(files, dir, snapshotName), removeSnapshot(files, dir, tieredSnapshotName), l.TruncateAll(t.To))
@@ -175,6 +182,7 @@ func (p *Partition) logTruncated(c stage.Context, m *truncatedLog) {
 	}
 	p.producers = m.loaded
 	p.phase = open
+	p.repairs.forgetAbsent(p.localLog())
 	p.serveOpened(c, p.truncation.finish(c, p.localLog(), &p.commits, &p.replica))
 }
 

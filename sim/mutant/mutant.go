@@ -360,6 +360,10 @@ var All = []Mutant{
 	{"reader-kept-at-end", Lasting, "A node without a lease gives empty responses at the end of a log."},
 	{"client-not-referred", Lasting, "A node without a lease keeps naming itself as the leader."},
 	{"nats-client-kept", Lasting, "A node without a lease keeps its NATS clients."},
+
+	{"hole-passes-for-compaction", Swarm, "A lost segment of a compacted log goes unnoticed."},
+	{"damaged-follower-stays", Swarm, "A follower that has lost a segment never copies the log anew."},
+	{"emptied-while-in-sync", Swarm, "A damaged follower empties its log while it can still be elected."},
 }
 
 // Exists reports whether there is a mutant of that name.

@@ -122,11 +122,24 @@ func (b *Broker) Begin() {
 // any start should take.
 func (b *Broker) AwaitReady() {
 	b.t.Helper()
+	if err := b.readReady(); err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// TryStart is Start for a broker that may refuse. After an error, Wait returns its exit code.
+func (b *Broker) TryStart() error {
+	b.t.Helper()
+	b.Begin()
+	return b.readReady()
+}
+
+func (b *Broker) readReady() error {
 	late := time.AfterFunc(time.Minute, func() { b.cmd.Process.Kill() })
 	line, err := b.out.ReadString('\n')
 	late.Stop()
 	if err != nil || !strings.HasPrefix(line, "ready kafka=") {
-		b.t.Fatalf("the broker was not ready within a minute: its output is %q, %v", line, err)
+		return fmt.Errorf("the broker was not ready within a minute: its output is %q, %v", line, err)
 	}
 	b.ready = map[string]string{}
 	for field := range strings.FieldsSeq(line) {
@@ -134,6 +147,7 @@ func (b *Broker) AwaitReady() {
 		b.ready[name] = value
 	}
 	b.HTTP = b.ready["http"]
+	return nil
 }
 
 // Signal sends a signal to the process.
