@@ -57,6 +57,8 @@ func (t *trial) observeEnvelope(l stage.Envelope) {
 		if w.Code == message.OffsetNotAvailable {
 			t.checker.metadata.questioned[follower{l.To, w.LeaderEpoch}] = true
 		}
+	case *message.RepairFetched:
+		t.checker.checkRelease(l, w)
 	case *message.AlterPartition:
 		t.nemesis.noteClusterEvent(isrChangeRequested, w.Node)
 	}

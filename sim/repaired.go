@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/sim/check"
 )
@@ -33,6 +34,18 @@ func (o *clusterChecker) hasIntactCopy(node message.NodeID, of *check.Partition,
 		}
 	}
 	return false
+}
+
+// checkRelease checks that a leader lets no follower empty its log that can still be elected.
+func (o *clusterChecker) checkRelease(l stage.Envelope, m *message.RepairFetched) {
+	if m.Code != message.OK || len(m.Batches) > 0 {
+		return
+	}
+	o.compareImages()
+	_, p := o.newestImage.Partition(l.From.Partition)
+	if node := l.To.Node; p != nil && p.Leader == l.From.Node && (p.InSync(node) || slices.Contains(p.ELR, node)) {
+		o.trial.history.Fail(check.EligibleKeepsLog, "%v lets node %d start over, and the ISR is %v.", l.From, node, p.ISR)
+	}
 }
 
 // unrepaired returns which damaged copy of a partition is not repaired yet; empty if none.

@@ -45,6 +45,7 @@ var (
 	NothingLeaks               = invariant("nothing-leaks", "When all clients have gone, no request is parked for them.")
 	DescriptorsBounded         = invariant("descriptors-bounded", "No more files are open than files.open.max allows.")
 	DamageIsNamed              = invariant("damage-is-named", "Damage makes only the damaged batches unreadable, and the response reports it.")
+	EligibleKeepsLog           = invariant("eligible-keeps-log", "A replica that can be elected keeps its log.")
 	NodeLives                  = invariant("node-lives", "A node starts, and actors fail only because of the disk.")
 	OneLeaderPerEpoch          = invariant("one-leader-per-epoch", "A partition has at most one leader in a leader epoch.")
 	HighWatermarkPerEpoch      = invariant("high-watermark-per-epoch", "A leader's high watermark does not fall within its epoch.")
