@@ -92,7 +92,9 @@ func (s swarm) addQueue(r *rand.Rand) {
 
 func (s swarm) addTransactions(r *rand.Rand) {
 	s.addLastingChain(r, s.replicas())
-	s.changeClients(workload.Copier, func(c *workload.Spec) { c.PaceMillis /= 3 }) // it has to catch up
+	// Both have to catch up, also through a tier with an object for each marker.
+	s.changeClients(workload.Copier, func(c *workload.Spec) { c.PaceMillis /= 3 })
+	s.changeClients(workload.Reader, func(c *workload.Spec) { c.PaceMillis /= 5 })
 	s.changeClients(workload.JobProducer, func(p *workload.Spec) {
 		p.Version = int16(r.IntN(3))
 		p.WaitMillis = 5000
