@@ -92,10 +92,12 @@ func (r *lastingRun) restartFaulty() {
 // every client go on.
 func (r *lastingRun) fillAndFree() {
 	t, filler := r.trial, r.trial.topics[r.Topic+1]
+	backlog := r.stopWorkers()
 	r.fillDisks()
 	r.requireServed(check.RoomToMakeRoom, fullBound, append(r.clientsOf(workload.Member),
 		r.startClient(tailReader("full-reader", r.Topic, 0, 13)))...)
 	r.readFiller()
+	r.rejectBacklog(backlog)
 
 	remedy := workload.Spec{Name: string(r.Remedy), Kind: r.Remedy, Topic: r.Topic + 1, WaitMillis: 1000}
 	switch r.Remedy {

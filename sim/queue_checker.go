@@ -216,7 +216,6 @@ func (k *queueChecker) leaderOf(p *check.Partition) (*host, logview.Bounds) {
 // drained returns the end of a partition's log if every group has finished it, or else what is
 // left.
 func (k *queueChecker) drained(p *check.Partition) (end int64, left string) {
-	t := k.trial
 	h, bounds := k.leaderOf(p)
 	if h == nil {
 		return 0, fmt.Sprintf("%s has no leader", p)
@@ -226,12 +225,18 @@ func (k *queueChecker) drained(p *check.Partition) (end int64, left string) {
 		return 0, fmt.Sprintf("%s is stable up to %d of %d", p, bounds.LastStableOffset, end)
 	}
 	for _, g := range k.queue.Groups {
-		var answer any
-		h.Stage.Ask(message.SharesAt(h.ID), &message.DescribeShare{Partition: p.ID(), Group: g.Name, MaxRecords: 3}, drainBound, func(m any) { answer = m })
-		t.runUntil(drainBound, func() bool { return answer != nil })
+		answer := k.describe(h, p, g)
 		if d, ok := answer.(*message.ShareDescribed); !ok || max(d.Start, 0) < end {
 			return 0, fmt.Sprintf("%s ends at %d, and group %s has %+v", p, end, g.Name, answer)
 		}
 	}
 	return end, ""
+}
+
+// describe returns a leader's answer to DescribeShare.
+func (k *queueChecker) describe(leader *host, p *check.Partition, g *check.ShareGroup) (answer any) {
+	request := &message.DescribeShare{Partition: p.ID(), Group: g.Name, MaxRecords: 3}
+	leader.Stage.Ask(message.SharesAt(leader.ID), request, drainBound, func(m any) { answer = m })
+	k.trial.runUntil(drainBound, func() bool { return answer != nil })
+	return answer
 }

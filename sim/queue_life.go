@@ -171,3 +171,23 @@ func (s *Scenario) drawQueueSettings(r *rand.Rand, g *check.ShareRules) {
 		g.DelayMaxMillis = check.ImpliedDelays
 	}
 }
+
+// drawKeepAlive has the locks of half of the queues kept alive. With passing faults, a proxy then
+// drops the connections of their slow workers.
+func (s swarm) drawKeepAlive(r *rand.Rand) {
+	g := &s.ShareGroups[0]
+	if !g.IsQueue() || r.IntN(2) == 0 {
+		return
+	}
+	g.LockMillis = 1000
+	g.KeepAliveMillis = 6000
+	s.changeClients(workload.Worker, func(w *workload.Spec) {
+		w.PaceMillis = 1200
+		w.Resumes = w.Version >= 2 && r.IntN(2) == 0
+	})
+	if s.mix.Has(WithPassingFaults) {
+		for range 3 {
+			s.Faults = append(s.Faults, Fault{Kind: ProxyDrop, AtMillis: r.IntN(s.Millis)})
+		}
+	}
+}

@@ -87,6 +87,7 @@ func (s swarm) addQueue(r *rand.Rand) {
 	}
 	if s.Lasting == nil {
 		s.changeClients(workload.Worker, func(w *workload.Spec) { w.Mishaps = pickInt(r, 0, 10, 30) })
+		s.drawKeepAlive(r)
 	}
 }
 

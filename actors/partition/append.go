@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/partition/producers"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/record"
+	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
 // append appends a batch, or holds it until the coordinator has verified its transaction.
@@ -51,7 +52,7 @@ func (p *Partition) appendVerified(c stage.Context, from stage.Caller, m *messag
 		return
 	}
 	stamp := p.assignOffset(b, now)
-	if err := p.writeBatch(b, now); err != nil {
+	if err := p.writeBatch(c, b, isDeadLetter(p.replica.Leadership(), m), now); err != nil {
 		p.appendFailed(c, from, b, err)
 		return
 	}
@@ -67,9 +68,14 @@ func (p *Partition) appendVerified(c stage.Context, from stage.Caller, m *messag
 
 // writeBatch writes a batch to the log and updates its producer's state. A marker that aborts a
 // transaction also gets an entry in the index of aborted transactions.
-func (p *Partition) writeBatch(b record.Batch, now time.Time) error {
+func (p *Partition) writeBatch(c stage.Context, b record.Batch, hasLetters bool, now time.Time) error {
 	a, aborts := p.producers.AbortedTxn(b)
-	p.log.SetClass(appendClass(&p.replica, b))
+	class, disk := appendClass(&p.replica, b), vfs.SpaceState{}
+	if hasLetters {
+		disk = vfs.SpaceOf(c.FS()).State()
+		class = p.letterRoom.class(class, disk, len(b))
+	}
+	p.log.SetClass(class)
 	err := error(nil)
 	if aborts {
 		err = p.log.AppendAbort(b, a, now)
@@ -78,6 +84,9 @@ func (p *Partition) writeBatch(b record.Batch, now time.Time) error {
 	}
 	if err != nil {
 		return err
+	}
+	if hasLetters {
+		p.letterRoom.written(disk, len(b))
 	}
 	p.carried.refused.Appended(b)
 	p.producers.Append(b, now)

@@ -175,7 +175,7 @@ func (p *Partition) appendFetched(c stage.Context, raw []byte) error {
 			return err
 		}
 		now := c.Now()
-		if err := p.writeBatch(b, now); p.log.CanRetry(err) {
+		if err := p.writeBatch(c, b, l.leadership.Config.TakesDeadLetters, now); p.log.CanRetry(err) {
 			return err
 		} else if err != nil {
 			p.fail(c, fmt.Errorf("append: %w", err))

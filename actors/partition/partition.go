@@ -111,6 +111,8 @@ type activity struct {
 	unwritten []unwrittenAppend
 	// roomPoll asks followers for disk space; nil if this leader has never lacked any.
 	roomPoll *replica.RoomPoll
+	// letterRoom admits dead letters to a full disk.
+	letterRoom letterRoom
 	// txnVerifications have the appends that wait for a transaction coordinator.
 	txnVerifications txnVerifications
 	// deletions are the DeleteRecords that wait for this node's disk or for followers.

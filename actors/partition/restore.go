@@ -101,7 +101,7 @@ func (p copyLeader) abortTxns(c stage.Context, producers []message.ProducerState
 }
 
 func (p copyLeader) writeAndReplicate(c stage.Context, b record.Batch) error {
-	if err := p.writeBatch(b, c.Now()); err != nil {
+	if err := p.writeBatch(c, b, false, c.Now()); err != nil {
 		return err
 	}
 	p.replicateAppended(c, b, message.Trace{})

@@ -111,6 +111,9 @@ func (p *Partition) sweepForSpace(c stage.Context) {
 	if p.localLog().resumesAtSavedWatermark(&p.replica) {
 		p.applyEffects(c, p.replica.ResumeAt(p.carried.committed))
 	}
+	if !vfs.SpaceOf(c.FS()).Full() {
+		p.letterRoom.diskHasRoom()
+	}
 	p.sweep(c)
 	p.closeRemoved(c) // also if other replicas have just made some room
 	if p.holding == nil {

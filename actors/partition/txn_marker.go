@@ -37,7 +37,7 @@ func (p *Partition) writeTxnMarker(c stage.Context, from stage.Caller, m *messag
 	now := c.Now()
 	b, err := p.buildTxnMarker(m, now.UnixMilli())
 	if err == nil {
-		err = p.writeBatch(b, now)
+		err = p.writeBatch(c, b, false, now)
 	}
 	if err != nil {
 		c.Answer(from, txnMarkerFailed(message.KafkaStorageError, err.Error()))

@@ -95,7 +95,7 @@ func (m *queueChange) changeRecord(now int64, g *group, p *partition) (why strin
 	case !isKnown:
 	case state == message.AnyDeliveryState:
 		return "is already finished"
-	case state == message.RecordDead:
+	case state == message.RecordDead && (m.Action != message.CancelRecord || !m.Discard):
 		return "is already dead"
 	case state == message.RecordInFlight:
 		return "is in flight: a worker has it"

@@ -10,8 +10,8 @@ import (
 // keepAlivePause is the least time between two requests for a group's members.
 const keepAlivePause = 500 * time.Millisecond
 
-// keepAlive asks a group's coordinator for its members when locks have reached their duration.
-// Jobs that end earlier cause no request.
+// keepAlive asks a group's coordinator for its members when locks have reached their duration or
+// lost their connection. Other jobs cause no request.
 type keepAlive struct {
 	asking bool
 	askAt  time.Time
@@ -27,10 +27,12 @@ func (k *keepAlive) advance(c stage.Context, g *group, p *partition) {
 		return
 	}
 	k.asking = true
+	askedAt := c.Now().UnixMilli()
 	p.ask(c, at, &message.FindShareMembers{Group: g.name}, askTimeout, func(c stage.Context, answer any) {
 		k.asking = false
 		if m, ok := answer.(*message.ShareMembersFound); ok && g.state != nil {
 			g.state.KeepAlive(c.Now().UnixMilli(), m.Members)
+			g.state.EndAbandoned(c.Now().UnixMilli(), askedAt, m.Members)
 		}
 	})
 }

@@ -129,7 +129,7 @@ func (s *Share) endSession(c stage.Context, m *message.EndShareSession) {
 	})
 	if g := s.findGroup(m.Session.Group); g != nil {
 		g.watchers.remove(c, m.Session)
-		g.trials.endSession(m)
+		g.trials.endSession(g, m)
 		if g.state != nil {
 			g.state.EndSession(c.Now().UnixMilli(), m)
 		}

@@ -246,8 +246,12 @@ func (ts *trials) step(now time.Time, g *group, t *trial) {
 }
 
 // endSession ends the trial of a member, unless it keeps its suspect.
-func (ts *trials) endSession(m *message.EndShareSession) {
-	if t := ts.of(m.Session.Member); t != nil && !m.Detached {
+func (ts *trials) endSession(g *group, m *message.EndShareSession) {
+	t := ts.of(m.Session.Member)
+	if t == nil || m.Detached {
+		return
+	}
+	if t.phase != working || g.state == nil || !g.state.KeepsLocks(m) {
 		t.phase = over
 		ts.wantedSince = time.Time{}
 	}

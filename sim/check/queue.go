@@ -28,6 +28,8 @@ var (
 		"A delivery count rises with each delivery and with nothing else, and the limit of failures holds.")
 	JobDiesOfItsOwn = invariant("job-dies-of-its-own",
 		"Neither an orderly stop nor the crash of a worker with other jobs counts towards the delivery limit.")
+	MemberKeepsJob = invariant("member-keeps-job",
+		"With keep-alive, a worker that stays in its group keeps its jobs through a lost connection.")
 	LockSurvives    = invariant("lock-survives", "A queue's locks survive the orderly restart of a node.")
 	PauseHolds      = invariant("pause-holds", "A leader that knows of a group's pause delivers nothing to it.")
 	RetentionGoesOn = invariant("retention-goes-on", "Finished jobs do not hold back retention.")

@@ -15,6 +15,9 @@ import (
 var reasons = []string{protocol.DeadRejected, protocol.DeadExhausted, protocol.DeadExpired, protocol.DeadCancelled,
 	protocol.DeadPurged}
 
+// letterReasons are the reasons that need a dead-letter topic.
+var letterReasons = []string{protocol.DeadUnreadableTime, protocol.DeadDistantTime, protocol.DeadRetention}
+
 // reads reports whether the group has to deliver a job.
 func (g *ShareGroup) reads(j *Job) bool { return j != nil && (j.committed || !g.ReadCommitted) }
 
@@ -62,7 +65,7 @@ func (g *ShareGroup) mayBeDead(j *Job, reason string, in timeSpan) bool {
 }
 
 // mayHaveEnded reports whether a job can have been accepted, discarded or dead within a time. With
-// a dead-letter topic only the reasons of its letters count.
+// a dead-letter topic only the reasons of its letters count, unless it was discarded while dead.
 func (g *ShareGroup) mayHaveEnded(j *Job, in timeSpan) bool {
 	q, f := g.queue, g.fateOf(j)
 	accepts := func(a *ack) bool {
@@ -74,8 +77,15 @@ func (g *ShareGroup) mayHaveEnded(j *Job, in timeSpan) bool {
 	if !g.isKept(j) || slices.ContainsFunc(f.acks, accepts) || slices.ContainsFunc(g.commands, discards) {
 		return true
 	}
+	mayApply := func(reason string) bool { return g.mayBeDead(j, reason, in) }
 	if !g.DeadLetters {
-		return slices.ContainsFunc(reasons, func(reason string) bool { return g.mayBeDead(j, reason, in) })
+		return slices.ContainsFunc(reasons, mayApply)
+	}
+	discardsLetter := func(c *QueueCommand) bool {
+		return c.Discard && c.Action != ResetOffsets && c.mayHit(j, timeSpan{in.from, never})
+	}
+	if len(f.letters) == 0 && slices.ContainsFunc(g.commands, discardsLetter) {
+		return slices.ContainsFunc(reasons, mayApply) || slices.ContainsFunc(letterReasons, mayApply)
 	}
 	return slices.ContainsFunc(f.letters, func(l letter) bool {
 		return q.sinceStart(l.Timestamp)+q.skew() >= in.from && g.mayBeDead(j, l.reason(), in)

@@ -40,6 +40,27 @@ func (g *ShareGroup) keptAliveUntil(d *Delivery) time.Duration {
 	return min(until, s.openUntil, s.member.aliveUntil(d.fetch.answered, skew))
 }
 
+// keptByMemberUntil returns up to when a lock is kept alive even without its connection. That ends
+// with a request which may show that the member no longer works on the job.
+func (g *ShareGroup) keptByMemberUntil(d *Delivery) time.Duration {
+	if g.KeepAliveMillis == 0 || g.lockedUntil(d) == -never {
+		return -never
+	}
+	s, skew := d.fetch.session, g.queue.skew()
+	until := d.fetch.sent + time.Duration(g.KeepAliveMillis)*time.Millisecond - skew
+	isUnconfirmed := func(a *ack) bool { return !a.confirmed }
+	for _, r := range g.requests {
+		if r.session.member != s.member || r.session.node != s.node || r.sent < d.fetch.sent {
+			continue
+		}
+		if r.session != s || r.Closes || slices.ContainsFunc(r.acks, isUnconfirmed) {
+			until = min(until, r.sent)
+			break
+		}
+	}
+	return min(until, g.givenBackAt(d), s.member.aliveUntil(d.fetch.answered, skew))
+}
+
 // mayHitInstead reports whether the acknowledgement of another delivery can have been applied to d.
 func (a *ack) mayHitInstead(d *Delivery) bool {
 	if a.of == d || a.session.member != d.fetch.session.member || a.of.fetch.sent > d.fetch.answered {
@@ -99,6 +120,8 @@ func (g *ShareGroup) checkHolders(d, other *Delivery) {
 	case d.count < other.count && g.mayHandBack(d.fetch, other): // the holder is the same
 	case same && d.count < other.count && other.fetch.answered < g.heldUntil(d):
 		h.Fail(JobHasOneHolder, "Group %s: %v, although %v lasted until %v.", g.Name, other, d, g.heldUntil(d))
+	case same && d.count < other.count && other.fetch.answered < g.keptByMemberUntil(d):
+		h.Fail(MemberKeepsJob, "Group %s: %v, although %v lasted until %v.", g.Name, other, d, g.keptByMemberUntil(d))
 	case d.fetch.answered < other.fetch.sent && other.fetch.answered < min(g.survivesUntil(d), g.givenBackAt(d)):
 		h.Fail(LockSurvives, "Group %s: %v, although %v lasted until %v.", g.Name, other, d, g.survivesUntil(d))
 	case d.fetch.answered < other.fetch.sent && other.count < d.count:

@@ -22,6 +22,8 @@ type ShareGroup struct {
 	unseen []*ShareRequest
 	// Stopped: an operator wants the workers to leave, and to stay away.
 	Stopped bool
+	// Rejects: the workers reject every job.
+	Rejects bool
 }
 
 // fate is what has happened to one job in one group.

@@ -69,6 +69,7 @@ if planted.Is("share-alive-endless") {
 	return later(one.began, 1000*q.settings.KeepAlive.Milliseconds())
 }
 return later(one.began, q.settings.KeepAlive.Milliseconds())`},
+	{"actors/share/delivery/lost_connections.go", `m.Lost &&`, `m.Lost && !planted.Is("share-drop-is-crash") &&`},
 	{"actors/share/delivery/job_errors.go", `most = errorBytesMax`, `
 most = errorBytesMax
 if planted.Is("share-error-dropped") {

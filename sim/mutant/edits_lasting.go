@@ -6,6 +6,11 @@ var lastingEdits = []edit{
 	{"persistence/vfs/space.go", `case free >= l.reserve+l.reserve/resumeShare:`,
 		`case free >= l.reserve+l.reserve/resumeShare && !planted.Is("full-for-good"):`},
 	{"actors/partition/room.go", `case l.Internal,`, `case l.Internal && !planted.Is("commits-stop-at-reserve"),`},
+	{"actors/partition/room_letters.go", `case !isOverdraft(disk, bytes):`, `
+case planted.Is("letters-stop-at-reserve"):
+case !isOverdraft(disk, bytes):`},
+	{"actors/partition/room_letters.go", `case r.overdraft < limit:`,
+		`case r.overdraft < limit && !planted.Is("letters-get-no-ballast"):`},
 	{"actors/partition/room.go", `if !verdict.HandsOver {`,
 		`if !verdict.HandsOver || planted.Is("full-leader-stays") {`},
 

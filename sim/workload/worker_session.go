@@ -245,6 +245,8 @@ func (s *workerSession) verdict(j *heldJob) message.AckType {
 	switch {
 	case j.IsGap:
 		return message.AckGap
+	case s.rules.Rejects:
+		return message.AckReject
 	case s.healing, s.spec.Flawless, j.Headers == 0 && !s.oneIn(10):
 		return message.AckAccept
 	case j.Number%failingEvery == 0, s.oneIn(6):

@@ -22,6 +22,7 @@ func TestChangesOfQueues(t *testing.T) {
 	startNode(t).runAll(t, []scenario{
 		{"purge", purgeSparesLaterJobs},
 		{"cancel", cancelOneJob},
+		{"discard", discardEndsDeadJobs},
 		{"retry", retryNow},
 		{"never early", jobsAreNeverEarly},
 		{"many deliveries", manyDeliveries},
@@ -75,6 +76,27 @@ func purgeSparesLaterJobs(q *queue) {
 	m.acknowledge(one(0, accept), one(3, accept))
 	q.awaitProgress(5, 0)
 	q.deadLetters(2)
+}
+
+func discardEndsDeadJobs(q *queue) {
+	q.keepDeadLetters()
+	// A compacted topic takes no letters.
+	q.must(q.alter(kmsg.ConfigResourceTypeTopic, q.deadLetterTopic(), "cleanup.policy=compact"))
+	q.produce(jobs(3)...)
+	m := q.newMember()
+	m.gets("0-2")
+	m.acknowledge(span(0, 2, reject))
+	cancel := q.ofJob(protocol.CancelJob, 0)
+	if r := q.change(cancel); !strings.Contains(r.Message, "already dead") {
+		q.Errorf("a cancellation with a letter gives %+v", r)
+	}
+	q.changes(protocol.QueueChange{Action: protocol.PurgeJobs}, 0)
+	q.changes(protocol.QueueChange{Action: protocol.PurgeJobs, Discard: true, DryRun: true}, 3)
+	cancel.Discard = true
+	q.changes(cancel, 1)
+	q.changes(protocol.QueueChange{Action: protocol.PurgeJobs, Discard: true}, 2)
+	q.awaitProgress(3, 0)
+	q.awaitTotals(protocol.QueueTotals{Rejected: 3})
 }
 
 func cancelOneJob(q *queue) {

@@ -46,7 +46,7 @@ type fleetPlan struct {
 var (
 	fullFleet = fleetPlan{jobs: 10_000, deploys: 10, copies: 2,
 		poison: []string{"kills-1", "raises-1", "kills-2", "raises-2", "kills-3"},
-		step:   20 * time.Second, slow: 2 * time.Minute, outage: time.Minute, limit: 15 * time.Minute}
+		step:   20 * time.Second, slow: 2 * time.Minute, outage: time.Minute, limit: 20 * time.Minute}
 	smallFleet = fleetPlan{jobs: 300, deploys: 1, copies: 1, poison: []string{"kills-1", "raises-1"},
 		step: time.Second, slow: 2 * time.Second, outage: time.Second, limit: 3 * patience,
 		settings: []string{"share.delivery.count.limit=4", "share.retry.backoff.ms=500"}}
@@ -60,6 +60,8 @@ func TestGuideWorkers(t *testing.T) {
 	t.Parallel()
 	plan, settings := smallFleet, []string{"offsets.topic.num.partitions=1",
 		"share.coordinator.state.topic.num.partitions=1",
+		// The jobs of a crashed worker wait for its session timeout.
+		"group.share.session.timeout.ms=10000", "group.share.min.session.timeout.ms=10000",
 		"group.share.heartbeat.interval.ms=500", "group.share.min.heartbeat.interval.ms=500"}
 	if os.Getenv("TROUPE_QUEUES") == "long" {
 		plan, settings = fullFleet, nil

@@ -72,18 +72,7 @@ func TestLocksLiveAsLongAsTheirMember(t *testing.T) {
 	s := startNode(t, "connections.max.idle.ms=2000")
 	q := s.newQueue(t, "share.record.lock.duration.ms=1000", protocol.QueueKeepAlive+"="+hour)
 	q.produce(jobs(2)...)
-	heartbeat := func(epoch int32) {
-		wait.For(q, patience, "the heartbeat is answered", func() error {
-			request := kmsg.ShareGroupHeartbeatRequest{GroupID: q.group, MemberID: "slow", MemberEpoch: epoch,
-				SubscribedTopicNames: []string{q.topic}}
-			r, err := request.RequestWith(q.limited(), q.client)
-			if err != nil {
-				return err
-			}
-			return kerr.ErrorForCode(r.ErrorCode)
-		})
-	}
-	heartbeat(0)
+	q.heartbeat("slow", 0)
 	// A connection without records is closed when it is idle, so each fetch has a new one.
 	fetch := func(name string) (*member, string) {
 		m := q.newMember()
@@ -102,9 +91,42 @@ func TestLocksLiveAsLongAsTheirMember(t *testing.T) {
 		}
 	}
 	m.acknowledge(one(0, accept)) // its idle connection is still open
-	heartbeat(-1)
+	q.heartbeat("slow", -1)
 	wait.Until(q, patience, "the other record returns", func() bool {
 		_, got = fetch("second")
 		return strings.HasPrefix(got, "1#")
 	})
+}
+
+// heartbeat lets a member join the group with epoch 0, and leave it with -1.
+func (q *queue) heartbeat(member string, epoch int32) {
+	wait.For(q, patience, "the heartbeat is answered", func() error {
+		request := kmsg.ShareGroupHeartbeatRequest{GroupID: q.group, MemberID: member, MemberEpoch: epoch,
+			SubscribedTopicNames: []string{q.topic}}
+		r, err := request.RequestWith(q.limited(), q.client)
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(r.ErrorCode)
+	})
+}
+
+func TestAMemberKeepsItsJobThroughALostConnection(t *testing.T) {
+	q := startNode(t).newQueue(t, "share.key.order.enable=true", protocol.QueueKeepAlive+"="+hour)
+	q.produce(job("a"), job("a"))
+	m, other := q.newMember(), q.newMember()
+	q.heartbeat(m.name, 0)
+	m.gets("0")
+	m.conn.Close()
+	if stolen := other.fetch(plenty, 2*time.Second); stolen.err != nil || len(stolen.acquired) > 0 {
+		t.Fatalf("a second member gets %v, %v", stolen.acquired, stolen.err)
+	}
+	m.reconnect(1)
+	m.acknowledge(one(0, accept))
+
+	q.heartbeat(other.name, 0)
+	other.gets("1")
+	other.conn.Close()
+	q.heartbeat(other.name, -1)
+	q.newMember().gets("1#2") // long before the end of its lock
 }

@@ -169,6 +169,28 @@ func TestQueueLeavesItsTopicDeleted(t *testing.T) {
 	})
 }
 
+func TestQueueJobOutlastsLostConnections(t *testing.T) {
+	oneNode(t, func(t *testing.T, c *chaos.Cluster) {
+		queue := ensuredQueue(t, c, "job")
+		var first, second jobLog
+		first.work(t, queue, func(ctx context.Context, _ sdk.Record[string]) error {
+			if err := runFor(ctx, time.Minute); err != nil {
+				t.Errorf("the job ends with %v", err)
+			}
+			return nil
+		})
+		first.await(t, 1)
+		second.work(t, queue, nil)
+		for range 3 {
+			time.Sleep(7 * time.Second)
+			c.ResetClients(1)
+		}
+		time.Sleep(90 * time.Second)
+		first.check(t, "job/1")
+		second.check(t, "")
+	})
+}
+
 // TestQueueJobsOutlastLeaderMoves has one job end after each move, also in a worker that stops.
 func TestQueueJobsOutlastLeaderMoves(t *testing.T) {
 	chaos.Run(t, chaos.Plan{}, func(t *testing.T, c *chaos.Cluster) {

@@ -100,7 +100,6 @@ func (f *shareRequest) begin(c stage.Context, group, member string, epoch int32,
 		return false
 	}
 	f.session.fetch = f
-	f.session.requestedAt = f.r.arrived
 	f.r.releaseFrame()
 	return true
 }

@@ -53,9 +53,6 @@ const (
 	shareWatchTimeout = 5 * time.Second
 	// shareWaitMin is the least time to which the wait of a fetch is shortened.
 	shareWaitMin = 2 * time.Millisecond
-	// shareIdleMin is the silence after which a connection may have been closed for being idle, by the
-	// client or a proxy. With keep-alive, the member's heartbeats then decide about its locks.
-	shareIdleMin = 50 * time.Second
 )
 
 // shareSession is a member's session at this node (KIP-932). It ends with its connection.
@@ -74,7 +71,6 @@ type shareSession struct {
 	// their locks have expired. deliveredAt is when it got the last.
 	unacknowledged int64
 	deliveredAt    time.Time
-	requestedAt    time.Time
 	pace           sharePace
 	offers         shareOffers
 	// settings are the group's at image.
@@ -259,8 +255,7 @@ func (s *shareSession) end(c stage.Context, lost bool) {
 	case !s.conn.clientLeft:
 		s.leave(c, message.EndShareSession{Detached: true})
 	default:
-		idle := s.settings.KeepAlive > 0 && c.Now().Sub(s.requestedAt) >= shareIdleMin
-		s.leave(c, message.EndShareSession{Lost: true, Detached: idle})
+		s.leave(c, message.EndShareSession{Lost: true})
 	}
 }
 

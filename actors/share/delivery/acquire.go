@@ -25,6 +25,7 @@ func (q *Queue) Acquire(now int64, m *message.AcquireRecords, response Response)
 	q.Advance(now)
 	var one *lease
 	priority, wanted := q.pages.topPriority(), int64(m.MaxRecords)
+	interrupted := int64(0)
 	// Ready records below roundTo are taken beyond those wanted, since their batch is sent anyway.
 	for from, roundTo := int64(0), int64(0); (wanted > 0 || from < roundTo) && q.CanAcquire(); {
 		s, found := q.pages.nextReady(priority, from)
@@ -33,6 +34,9 @@ func (q *Queue) Acquire(now int64, m *message.AcquireRecords, response Response)
 		}
 		first, free := s.offset(), int64(q.settings.LocksMax-q.locks.len())
 		most := max(wanted, roundTo-first)
+		if q.wasInterrupted(s) {
+			most = min(most, interruptedMax-interrupted)
+		}
 		if most <= 0 {
 			break
 		}
@@ -55,12 +59,24 @@ func (q *Queue) Acquire(now int64, m *message.AcquireRecords, response Response)
 		}
 		ranges = q.lockRun(one, s, from, ranges)
 		wanted = max(wanted-(from-first), 0)
+		if q.wasInterrupted(s) {
+			interrupted += from - first
+		}
 		if q.isFailing(s) {
 			break
 		}
 	}
 	q.placeUnblocked(now)
 	return ranges
+}
+
+// interruptedMax is the most interrupted records of a partition in one response. The next crash
+// makes them all suspects, and each suspect takes a fetch of its own.
+const interruptedMax = 16
+
+// wasInterrupted reports whether a queue's record is one crash away from being a suspect.
+func (q *Queue) wasInterrupted(s slot) bool {
+	return s.suspicion.get(s.i)+crashSuspicion >= isolationSuspicion && q.settings.IsQueue()
 }
 
 // isFailing reports whether a record has failed so often that it may be what kills its members. It

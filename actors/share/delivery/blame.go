@@ -63,7 +63,7 @@ func (q *Queue) crashed(now int64, one *lease, since int64) {
 	switch {
 	case one.isolated || q.level < message.Level5:
 		q.endCrashed(now, one, true)
-	case q.hasLost(member, one.began) || q.locks.heldBy(member) > 1:
+	case one.accompanied || q.hasLost(member, one.began) || q.locks.heldBy(member) > 1:
 		q.endCrashed(now, one, false)
 	default:
 		one.phase = inquired
@@ -82,6 +82,10 @@ func (q *Queue) NewInquiries() []Inquiry {
 
 // Judge ends an inquiry. alone is set if the member is known to have had no other record.
 func (q *Queue) Judge(now int64, i Inquiry, alone bool) {
+	if i.lease.phase != inquired { // only its connection has ended so far
+		i.lease.accompanied = !alone
+		return
+	}
 	q.endCrashed(now, i.lease, alone)
 	q.placeUnblocked(now)
 }

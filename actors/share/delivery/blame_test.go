@@ -45,12 +45,20 @@ func ackWith(q *Queue, b message.AckBatch, kind message.AckType) {
 	q.Acknowledge(epoch, &message.AcknowledgeRecords{Session: session("a"), Batches: []message.AckBatch{b}})
 }
 
+// nextFetch gives a member the ready jobs, or else a suspect.
+func nextFetch(q *Queue) []message.AcquiredRange {
+	if got := acquire(q, epoch, "a", 500); len(got) > 0 {
+		return got
+	}
+	return q.AcquireSuspect(epoch, session("a"), true, batchesOf(10))
+}
+
 func TestAPoisonJobDiesAlone(t *testing.T) {
 	const poison = 7
 	for lost, want := range map[bool]int{true: 5 + 2, false: 5 + suspicionMax} {
 		q, store, ends := jobQueue(20, 0), saved{}, 0
 		for !q.HasDead() {
-			got := append(acquire(q, epoch, "a", 500), q.AcquireSuspect(epoch, session("a"), true, batchesOf(10))...)
+			got := nextFetch(q)
 			if got[0].First > poison || got[0].Last < poison {
 				ack(q, epoch, "a", got[0].First, got[0].Last, message.AckAccept)
 				continue
@@ -63,6 +71,22 @@ func TestAPoisonJobDiesAlone(t *testing.T) {
 		if ends != want || !slices.Equal(q.Dead(9), []DeadRecord{letter}) || q.pages.sizes[open] != 1 {
 			t.Errorf("lost=%v: %+v are dead after %d ends, and %d open", lost, q.Dead(9), ends, q.pages.sizes[open])
 		}
+	}
+}
+
+func TestAPoisonJobCostsTheOthersFewFetches(t *testing.T) {
+	const poison = 250
+	q, fetches := jobQueue(500, 0), 0
+	for ; q.pages.sizes[open] > 1; fetches++ {
+		got := nextFetch(q)
+		if first, last := got[0].First, got[0].Last; first > poison || last < poison {
+			ack(q, epoch, "a", first, last, message.AckAccept)
+		} else {
+			q.EndSession(epoch, &message.EndShareSession{Session: session("a"), Lost: true})
+		}
+	}
+	if fetches > 50 {
+		t.Errorf("the other 499 jobs take %d fetches", fetches)
 	}
 }
 

@@ -31,6 +31,9 @@ func (q *Queue) Purge(now int64, m *message.ChangeShare) message.ShareChanged {
 		out.More = true
 		return out
 	}
+	if m.Discard {
+		out.Changed = q.discardDead(m)
+	}
 	lockedOfKey := map[int64]slot{}
 	for _, p := range q.pages.list {
 		if p.first >= m.Offset {
@@ -64,6 +67,18 @@ func (q *Queue) Purge(now int64, m *message.ChangeShare) message.ShareChanged {
 	return out
 }
 
+// discardDead gives up the letters of the dead records below m.Offset, and returns their number.
+// The totals have counted these records when they died.
+func (q *Queue) discardDead(m *message.ChangeShare) (n int64) {
+	for s, found := q.pages.next(dead, 0); found && s.offset() < m.Offset; s, found = q.pages.next(dead, s.offset()+1) {
+		n++
+		if !m.DryRun {
+			q.finish(s)
+		}
+	}
+	return n
+}
+
 // DiscardUnread purges the offsets below end without reading them, and returns their number.
 func (q *Queue) DiscardUnread(end int64) int64 {
 	n := max(end-q.frontier, 0)
@@ -87,9 +102,13 @@ func (q *Queue) StateOf(offset int64) (_ message.DeliveryState, isKnown bool) {
 	return q.describeRecord(offset).State, true
 }
 
-// Cancel ends a record that is ready, delayed or blocked.
+// Cancel ends a record that is ready, delayed or blocked. With discard it also ends a dead record.
 func (q *Queue) Cancel(now, offset int64, discard bool) {
 	s := q.pages.at(offset)
+	if discard && s.in(dead) {
+		q.finish(s)
+		return
+	}
 	if s.in(blocked) {
 		q.unlinkKey(q.predecessor(s), s)
 	}

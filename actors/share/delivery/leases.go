@@ -53,8 +53,10 @@ func (q *Queue) expireLeases(now int64) {
 	}
 }
 
-// WantsMembers reports whether leases wait for KeepAlive.
-func (q *Queue) WantsMembers() bool { return q.locks.hasUnconfirmed && q.locks.len() > 0 }
+// WantsMembers reports whether leases wait for KeepAlive or EndAbandoned.
+func (q *Queue) WantsMembers() bool {
+	return (q.locks.hasUnconfirmed || q.locks.hasDisconnected) && q.locks.len() > 0
+}
 
 // KeepAlive extends the overdue leases of the group's members, and ends the others.
 func (q *Queue) KeepAlive(now int64, members []message.LiveShareMember) {
@@ -75,8 +77,8 @@ func (q *Queue) KeepAlive(now int64, members []message.LiveShareMember) {
 	q.Advance(now)
 }
 
-// EndSession releases the records of a session, and those of its member's earlier ones. If the
-// session is only detached, they stay with the member.
+// EndSession releases the records of a session, and those of its member's earlier ones, unless
+// KeepsLocks leaves them to the member.
 func (q *Queue) EndSession(now int64, m *message.EndShareSession) {
 	var ending []*lease
 	for one := range q.locks.leasesOf(m.Session.Member) {
@@ -87,8 +89,10 @@ func (q *Queue) EndSession(now int64, m *message.EndShareSession) {
 	for _, one := range ending {
 		switch {
 		case m.Detached:
-			one.blameless = one.blameless || !m.Lost
+			one.blameless = true
 			q.locks.detach(one)
+		case q.KeepsLocks(m):
+			q.disconnect(now, one)
 		case !m.Lost || one.dropped:
 			q.stopped(now, one)
 		case len(ending) > 1 && q.level >= message.Level5:

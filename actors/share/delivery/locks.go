@@ -12,6 +12,8 @@ type lease struct {
 	session message.ShareSession
 	// began is the time of that request, and until that of the next decision about the lease.
 	began, until int64
+	// lostAt is when its connection was lost; 0 if it was not.
+	lostAt int64
 	// offsets were locked with it. Some may have been unlocked since, or moved to another lease.
 	offsets []int64
 	// held counts those that it still has.
@@ -22,6 +24,8 @@ type lease struct {
 	renewed   bool
 	// isolated: its member has no other record on any node.
 	isolated bool
+	// accompanied: its member may have had other records at lostAt.
+	accompanied bool
 	// detached: its session is gone, and its member may still work on the records.
 	detached bool
 	// blameless: its end is no crash, because its member may be unable to acknowledge.
@@ -67,6 +71,8 @@ type locks struct {
 	due int64
 	// hasDetached and hasUnconfirmed are set if there may be such leases.
 	hasDetached, hasUnconfirmed bool
+	// hasDisconnected is set if a lease may have lost its connection.
+	hasDisconnected bool
 
 	// changed are the members whose locks have changed since the last of the saves.
 	changed []string
