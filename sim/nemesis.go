@@ -220,6 +220,8 @@ func (n *nemesis) inject(f Fault) {
 		n.causeShortage(h, f, duration)
 	case StoreDown, StoreFlaky, StoreSlow:
 		n.breakStore(h, f, duration)
+	case ObjectMissing:
+		n.loseObject(f)
 	case RackKill, RackPower, RackPause, RackCut:
 		n.later(duration, n.loseRack(t.scenario.Racks.of(h.ID), f.Kind))
 	case SetRack:

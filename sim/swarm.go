@@ -187,6 +187,7 @@ func (s swarm) addPassingFaults(r *rand.Rand) {
 	}
 	if s.hasStore() {
 		s.drawTierFaults(r)
+		s.drawMissingObject(r)
 	}
 }
 

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,6 +17,7 @@ import (
 // tierChecker compares the object store with the newest metadata and with the nodes' disks.
 type tierChecker struct {
 	trial *trial
+	store *intactStore
 	image *image.Image // the newest that any node has published
 	// objects has the names of the objects of each tier that image has.
 	objects map[logview.Tier][]string
@@ -26,7 +26,7 @@ type tierChecker struct {
 }
 
 func newTierChecker(t *trial) *tierChecker {
-	return &tierChecker{trial: t, image: image.Empty()}
+	return &tierChecker{trial: t, store: &intactStore{Memory: t.store.bucket}, image: image.Empty()}
 }
 
 // inspect checks what has changed since the last call.
@@ -85,13 +85,13 @@ func (k *tierChecker) checkTier(topic *image.Topic, index int, before *image.Ima
 	h, p := k.trial.history, &topic.Partitions[index]
 	label, next := fmt.Sprintf("%s/%d", topic.Name, index), int64(-1)
 	k.trial.Note("tier of %s: %+v", label, *p.Tier)
-	err := remote.Walk(k.trial.store.bucket, p.Tier, func(e remote.Entry) error {
+	err := remote.Walk(k.store, p.Tier, func(e remote.Entry) error {
 		names = append(names, e.Section.Object)
 		if next >= 0 && e.Base != next || next < 0 && e.Base > p.Tier.Start {
 			h.Fail(check.TierIsContiguous, "%s: after offset %d comes %s.", label, max(next, p.Tier.Start)-1, e.Section.Object)
 		}
 		next = e.Next
-		_, err := k.trial.store.bucket.Stat(e.Section.Object)
+		_, err := k.store.Stat(e.Section.Object)
 		return err
 	})
 	if err != nil {
@@ -113,7 +113,7 @@ func (k *tierChecker) checkTier(topic *image.Topic, index int, before *image.Ima
 
 // checkWrite is called before an object is written.
 func (k *tierChecker) checkWrite(name string, data []byte) {
-	if old, exists := k.trial.store.bucket.Bytes(name); exists && !bytes.Equal(old, data) {
+	if k.store.isChangedBy(name, data) {
 		k.trial.history.Fail(check.LiveObjectsStay, "%s is written again, with other bytes.", name)
 	}
 }
@@ -222,6 +222,9 @@ func (k *tierChecker) mayStay(name string) bool {
 	topic, p := k.image.Partition(n.Partition)
 	if p == nil {
 		return false
+	}
+	if k.store.mayKeep(n) {
+		return true
 	}
 	own := k.image.Config(message.ResourceTopic, topic.Name)
 	mayLose := func(t *check.Topic) bool { return t.ID == topic.ID && !t.Fsync }

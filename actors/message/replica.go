@@ -45,7 +45,8 @@ type ReplicaFetched struct {
 	//
 	// With OffsetOutOfRange, DivergingEnd is the follower's end if its log is a prefix of the
 	// leader's, and has to start again: it has missed tombstones, or its log start may be from a
-	// history that was lost. Else it is -1.
+	// history that was lost. It is the tier's end if the follower has to set aside records that
+	// neither the tier nor the leader has. Else it is -1.
 	DivergingEpoch int32
 	DivergingEnd   int64
 	Batches        []byte // whole batches, offsets and epochs set
@@ -79,6 +80,8 @@ type FollowerDiskFull struct{ LeaderEpoch int32 }
 // RepairFetch asks another replica of the partition for the batches with the offsets from From up
 // to Next, which are damaged on the sender's disk. Only committed records are returned. With a Next
 // of 0, a follower asks to empty its log (actors/partition/recopy.go); earlier releases refuse.
+//
+// From a remote reader it has no answer: the replica uploads the lost object with From again.
 type RepairFetch struct {
 	// LeaderEpoch must be the current one on both sides.
 	LeaderEpoch int32

@@ -23,6 +23,7 @@ type CommitTier struct {
 type TierCommitted struct{ Code Code }
 
 // Upload asks the uploader to write the next object of a partition. TierPrepared answers it.
+// With a From below the tier's end, it writes the object with that offset again if it is lost.
 type Upload struct {
 	Partition   PartitionID
 	LeaderEpoch int32

@@ -72,6 +72,9 @@ func (p *Partition) serveFetch(c stage.Context, from stage.Caller, m *message.Re
 	}
 	node := from.Address.Node
 	out, answer := p.replica.HandleFetch(node, m, p.history(), c.Now())
+	if p.replica.LeadsTier() {
+		p.tiers.guardGap(c, p.tierLog(), node, m, answer)
+	}
 	if answer != nil {
 		p.applyEffects(c, out)
 		if p.repairs.truncatesDamaged(m, answer) {

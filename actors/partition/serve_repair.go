@@ -30,6 +30,11 @@ func (p *Partition) serveRepair(c stage.Context, from stage.Caller, m *message.R
 		c.Answer(from, &message.RepairFetched{Code: code})
 		return
 	}
+	if from.Address.Kind == message.KindRemoteReader { // the damaged copy is in the object store
+		p.usedSinceSweep = true
+		p.tierLog().offerLost(c, m.From, p.producers.LastStableOffset(p.replica.SharedEnd()))
+		return
+	}
 	v, gaps, maxBytes := p.log.View(p.published), p.log.Gaps(), int(min(max(m.MaxBytes, 0), fetchBytesLimit))
 	c.Offload(readCost, func() any {
 		raw, err := readBatches(v, m.From, m.Next, maxBytes, gaps)

@@ -32,6 +32,9 @@ func (s *tiers) end(c stage.Context) {
 // idle reports whether nothing is under way or due, so that the log may be closed.
 func (s *tiers) idle(l tierLog) bool {
 	t := s.current
+	if t != nil && t.gap.mayBeFilled(l) {
+		return false
+	}
 	return !l.needsUpload() && (t == nil || t.request == 0 && t.prepared == nil && !t.retentionDue && len(t.deletions) == 0)
 }
 
@@ -95,6 +98,10 @@ func (p *Partition) advanceTier(c stage.Context) {
 		}
 		return d.target <= start
 	})
+	if l := p.tierLog(); t.gap.needsHandOver(c, l) {
+		p.replica.PassOver(t.gap.lacking(l))
+		p.resignLeadership(c, "leadership resigned: another replica has older records to upload", l.gapError())
+	}
 	t.advance(c, p.tierLog())
 	p.tiers.checkSoon(c, p.tierLog())
 	p.answerBeginners(c, p.holding)

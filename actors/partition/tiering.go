@@ -51,6 +51,7 @@ type tiering struct {
 	permit    *tierPermit
 	// deletions wait for the tier to start at their targets.
 	deletions deletions
+	gap       tierGap
 }
 
 // checkTier is a message of the partition to itself.
@@ -76,6 +77,18 @@ func (l tierLog) uploadFrom() int64 {
 // needsUpload reports whether stable records wait for an upload.
 func (l tierLog) needsUpload() bool {
 	return l.isPublished && l.leadership.Config.Remote.Copy && l.published.IsLeader && l.uploadFrom() < l.published.LastStableOffset
+}
+
+// offerLost has the lost object with an offset uploaded again, if this log has that offset. The
+// records below stable are committed, and in no open transaction.
+func (l tierLog) offerLost(c stage.Context, offset, stable int64) {
+	tier := l.leadership.Tier
+	if !tier.HasRecords() || offset < max(l.Start(), tier.Start) || offset >= min(stable, tier.End) {
+		return
+	}
+	view := l.View(logview.Bounds{LogStart: l.Start(), HighWatermark: stable, LastStableOffset: stable,
+		LogEnd: l.End(), Tier: tier})
+	c.Send(message.UploaderAt(c.Self().Node), &message.Upload{Partition: l.id, View: view, From: offset, Limit: stable})
 }
 
 // advance sends the next request, if one is due.
@@ -106,7 +119,7 @@ func (t *tiering) nextChange(l tierLog, now time.Time) any {
 	if m := t.nextExpiry(l, now); m != nil {
 		return m
 	}
-	if !l.needsUpload() {
+	if !l.needsUpload() || t.gap.mayBeFilled(l) {
 		t.newSince = time.Time{}
 		return nil
 	}
@@ -142,7 +155,7 @@ func (t *tiering) nextExpiry(l tierLog, now time.Time) *message.ExpireTier {
 	if m.Start > 0 {
 		return &m
 	}
-	due := t.retentionDue && config.CleanupDelete && tier.HasRecords()
+	due := t.retentionDue && config.CleanupDelete && tier.HasRecords() && !t.gap.mayBeFilled(l)
 	t.retentionDue = false
 	if !due {
 		return nil

@@ -179,7 +179,7 @@ func (k *Collector) applyResult(c stage.Context, result any) {
 		p.damage = cmp.Or(p.damage, r.err)
 		if d, ok := errors.AsType[*remote.Damaged](r.err); ok {
 			n, _ := remote.ParseName(d.Object) // the reader ignores an unknown partition
-			p.probe(c, n.Partition, d.First)
+			p.probe(c, n.Partition, min(n.Base, d.Next-1))
 		}
 		if r.tier != nil && !k.ledger.Unreadable(*r.tier) {
 			p.errors = append(p.errors, r.err)

@@ -36,8 +36,8 @@ type CollectorStats struct {
 // recheckDamage is a message of the reader to itself, and the caller of the read that it causes.
 type recheckDamage struct{ reading.Damage }
 
-// probeOffset is a message of the collector to the reader, and the caller of the read that it
-// causes.
+// probeOffset is an offset in a lost object. It is a message of the collector or the uploader to
+// the reader, and the caller of the read that it causes.
 type probeOffset struct {
 	partition message.PartitionID
 	offset    int64
@@ -53,6 +53,7 @@ func (s *ReaderStats) countRead(e reading.Effects) {
 }
 
 func (r *Reader) addDamage(c stage.Context, d reading.Damage) {
+	r.askReplicas(c, d.Partition, d.Err.First)
 	if len(r.stats.Damaged) < damagedMax {
 		r.stats.Damaged = append(slices.Clip(r.stats.Damaged), d)
 		c.After(damageRecheck, &recheckDamage{d})
@@ -85,6 +86,7 @@ func (r *Reader) probe(c stage.Context, m *probeOffset) {
 	r.currentRate(c)
 	if _, p := r.image.Partition(m.partition); p != nil && p.Tier.HasRecords() {
 		r.machine.Read(c.Now(), m, readOfOne(m.partition, p.Tier, m.offset))
+		r.askReplicas(c, m.partition, m.offset) // the cache may hide the loss from that read
 	}
 }
 
@@ -93,5 +95,6 @@ func (r *Reader) rechecked(c stage.Context, m *recheckDamage, answer *message.Re
 		r.removeDamage(m.Damage)
 		return
 	}
+	r.askReplicas(c, m.Partition, m.Err.First)
 	c.After(damageRecheck, m)
 }

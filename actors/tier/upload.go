@@ -9,15 +9,41 @@ import (
 	"github.com/troupe-broker/troupe/persistence/remote"
 )
 
+// readManifest returns a tier's manifest, and notes the loss of its newest object.
+func (d *uploaderJobDone) readManifest(store logview.Store, t *logview.Tier, now time.Time) (*remote.Manifest, error) {
+	m, err := remote.SalvageManifest(store, t, now)
+	if m.IsSalvaged() {
+		d.lost = &probeOffset{d.from.Address.Partition, m.Entries[len(m.Entries)-1].Base}
+	}
+	return m, err
+}
+
+// expire returns the tier that remains; nil if nothing expires.
+func (d *uploaderJobDone) expire(store logview.Store, m *message.ExpireTier, now time.Time) (*logview.Tier, error) {
+	var manifest *remote.Manifest
+	var err error
+	if m.Start < m.Tier.OrZero().End { // deleting all records needs no object
+		manifest, err = d.readManifest(store, m.Tier, now)
+	}
+	if err != nil {
+		return nil, err
+	}
+	limits := remote.Limits{Start: m.Start, BeforeMillis: m.BeforeMillis, KeepBytes: m.KeepBytes}
+	after, changed, err := remote.Expire(store, m.Tier, manifest, limits)
+	if !changed {
+		return nil, err
+	}
+	return &after, nil
+}
+
 // upload writes the next object of a partition, and returns the tier that has it; nil if there is
 // no batch to upload.
-func upload(store logview.Store, b *remote.Builder, m *message.Upload, nonce uint64, now time.Time) (*logview.Tier, error) {
-	before := m.View.Bounds().Tier
-	var earlier *remote.Manifest
-	var err error
-	if before.HasRecords() { // first, so that a store that is down costs no reading of the log
-		earlier, err = remote.ReadManifest(store, before)
-	}
+func (d *uploaderJobDone) upload(
+	store logview.Store, m *message.Upload, nonce uint64, now time.Time,
+) (*logview.Tier, error) {
+	b, before := d.builder, m.View.Bounds().Tier
+	// First, so that a store that is down costs no reading of the log.
+	earlier, err := d.readManifest(store, before, now)
 	if err == nil {
 		err = readBatches(b, m)
 	}
@@ -29,6 +55,7 @@ func upload(store logview.Store, b *remote.Builder, m *message.Upload, nonce uin
 		return nil, err
 	}
 	name := remote.Name{Partition: m.Partition, Base: m.From, LeaderEpoch: m.LeaderEpoch, Version: before.OrZero().Version + 1, Nonce: nonce}
+	name = name.After(before)
 	object, after, _, err := b.Finish(name, before, earlier, m.From, aborted, now)
 	if err == nil {
 		err = store.Put(name.String(), object)

@@ -30,6 +30,8 @@ type Uploader struct {
 	// uploads and expiries wait for their turn. A partition asks for one thing at a time.
 	uploads, expiries []uploaderJob
 	running           int
+	// reuploads has the uploads of lost objects that wait or run.
+	reuploads map[probeOffset]bool
 	// builders are free for the next uploads. They are dropped builderKeepTime after the last.
 	builders  []*remote.Builder
 	dropTimer stage.Timer
@@ -51,6 +53,10 @@ type uploaderJobDone struct {
 	from     stage.Caller
 	answer   *message.TierPrepared
 	builder  *remote.Builder // nil after an ExpireTier
+	// lost is set if the job has found the newest object lost.
+	lost *probeOffset
+	// reupload is the request if it was for a lost object.
+	reupload *message.Upload
 }
 
 type (
@@ -60,7 +66,7 @@ type (
 
 // NewUploader returns the actor for message.UploaderAt. static is the node's configuration.
 func NewUploader(store logview.Store, static setting.Values) *Uploader {
-	return &Uploader{store: store, static: static}
+	return &Uploader{store: store, static: static, reuploads: map[probeOffset]bool{}}
 }
 
 // Receive implements stage.Actor.
@@ -69,7 +75,7 @@ func (u *Uploader) Receive(c stage.Context) {
 	case *stage.Started, *stage.Stopping:
 		return
 	case *message.Upload:
-		u.uploads = append(u.uploads, uploaderJob{c.Caller(), m})
+		u.queueUpload(c.Caller(), m)
 	case *message.ExpireTier:
 		u.expiries = append(u.expiries, uploaderJob{c.Caller(), m})
 	case *dropBuilders:
@@ -90,6 +96,12 @@ func (u *Uploader) Receive(c stage.Context) {
 func (u *Uploader) jobDone(c stage.Context, m *uploaderJobDone) {
 	u.running--
 	u.debt += float64(m.answer.Bytes)
+	if m.lost != nil {
+		c.Send(message.RemoteReaderAt(c.Self().Node), m.lost)
+	}
+	if m.reupload != nil {
+		u.reuploadDone(c, m.reupload, m.answer)
+	}
 	if m.builder != nil {
 		u.builders = append(u.builders, m.builder)
 		u.dropTimer.Stop()
@@ -114,7 +126,7 @@ func (u *Uploader) startJobs(c stage.Context) {
 // isSuperseded reports whether the controller would refuse the result of an upload. After an outage
 // of the store, many such uploads may be waiting.
 func isSuperseded(img *image.Image, m *message.Upload) bool {
-	if img == nil {
+	if img == nil || isReupload(m) {
 		return false
 	}
 	_, p := img.Partition(m.Partition)
@@ -147,14 +159,11 @@ func (u *Uploader) rateAllows(c stage.Context) bool {
 
 func (u *Uploader) startExpiry(c stage.Context, job uploaderJob) {
 	u.running++
-	store, m := u.store, job.request.(*message.ExpireTier)
+	store, m, now := u.store, job.request.(*message.ExpireTier), c.Now()
 	done := &uploaderJobDone{uploader: u, from: job.from}
 	c.Offload(uploadCost, func() any {
-		after, changed, err := remote.Expire(store, m.Tier, nil, remote.Limits{Start: m.Start, BeforeMillis: m.BeforeMillis, KeepBytes: m.KeepBytes})
-		done.answer = &message.TierPrepared{Err: err}
-		if changed {
-			done.answer.Tier = &after
-		}
+		after, err := done.expire(store, m, now)
+		done.answer = &message.TierPrepared{Tier: after, Err: err}
 		return done
 	})
 }
@@ -168,7 +177,13 @@ func (u *Uploader) startUpload(c stage.Context, job uploaderJob) {
 	}
 	store, m, nonce, now := u.store, job.request.(*message.Upload), c.Rand().Uint64(), c.Now()
 	c.Offload(uploadCost, func() any {
-		after, err := upload(store, done.builder, m, nonce, now)
+		if isReupload(m) {
+			bytes, err := reupload(store, done.builder, *m, now)
+			done.reupload = m
+			done.answer = &message.TierPrepared{Bytes: bytes, Err: err}
+			return done
+		}
+		after, err := done.upload(store, m, nonce, now)
 		done.answer = &message.TierPrepared{Tier: after, Err: err}
 		if after != nil {
 			done.answer.Bytes = int64(done.builder.Len())

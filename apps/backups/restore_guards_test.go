@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/persistence/objstore"
 	"github.com/troupe-broker/troupe/persistence/remote"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestStricterDefaultsDeleteNothing(t *testing.T) {
@@ -84,7 +85,7 @@ func TestARestoreLetsNobodyIn(t *testing.T) {
 
 func TestAMissingObjectOfATierIsNamed(t *testing.T) {
 	t.Parallel()
-	h := startTiered(t, t.TempDir())
+	h := startTiered(t, t.TempDir(), embed.Set("log.initial.task.delay.ms", "0"))
 	h.createTiered("t")
 	h.write("t", "a")
 	h.awaitUpload("t")
@@ -96,6 +97,10 @@ func TestAMissingObjectOfATierIsNamed(t *testing.T) {
 	h.write("t", "b")
 	h.awaitUpload("t")
 	whole, _ := h.share(CreateOptions{})
+	wait.Until(t, time.Minute, "the disk cannot replace the object", func() bool {
+		starts, err := kadm.NewClient(h.client).ListLocalLogStartOffsets(t.Context(), "t")
+		return err == nil && starts["t"][0].Offset > 0
+	})
 	h.check(h.own.Delete(first))
 	made, _ := h.share(CreateOptions{})
 	done := h.restore(h.own, RestoreOptions{ID: whole.ID, Topics: map[string]string{"copy": "t"}})

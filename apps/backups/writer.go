@@ -106,6 +106,7 @@ func (w *objectWriter) flush() (err error) {
 	}
 	// No commit of a tier has version 0, so the object lives only as long as something refers to it.
 	name := remote.Name{Partition: w.source.id, Base: w.tier.End, LeaderEpoch: w.source.LeaderEpoch, Nonce: rand.Uint64()}
+	name = name.After(&w.tier)
 	object, after, manifest, err := w.builder.Finish(name, &w.tier, w.manifest, w.tier.Start, w.aborted(), time.Now())
 	if err != nil {
 		return err

@@ -2,7 +2,6 @@ package remote
 
 import (
 	"bytes"
-	"encoding/binary"
 
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
@@ -44,11 +43,11 @@ func Compare(store logview.Store, name string, t *logview.Tier) (Relation, error
 }
 
 func readLastBatch(store logview.Store, name string) (record.Batch, error) {
-	e, err := readOwnEntry(store, name)
+	m, _, err := readTail(store, name)
 	if err != nil {
-		n, _ := ParseName(name)
-		return nil, ReadError(err, name, n.Base, n.Base+1)
+		return nil, err
 	}
+	e := m.last()
 	x, err := ReadIndex(store, e)
 	if err != nil {
 		return nil, err
@@ -59,33 +58,4 @@ func readLastBatch(store logview.Store, name string) (record.Batch, error) {
 	}
 	last, _, _ := Cut(block, e.Next-1, e.Next, len(block), true)
 	return last, nil
-}
-
-// readOwnEntry reads the entry that an object has for itself, without a pointer to it.
-func readOwnEntry(store logview.Store, name string) (Entry, error) {
-	stat, err := store.Stat(name)
-	if err != nil {
-		return Entry{}, err
-	}
-	end := stat.Size - trailerBytes
-	trailer, err := readSection(store, logview.Section{Object: name, Position: end, Length: trailerBytes}, trailerBytes, nil)
-	if err != nil {
-		return Entry{}, err
-	}
-	length := int64(binary.BigEndian.Uint32(trailer[8:]))
-	s := logview.Section{Object: name, Position: end - length, Length: length}
-	data, err := readSection(store, s, maxManifestBytes, nil)
-	if err != nil {
-		return Entry{}, err
-	}
-	s.CRC = checksum(data) // the index's checksum then shows whether the entry is right
-	m, err := decodeEntries(s, data)
-	if err != nil {
-		return Entry{}, ErrMalformed
-	}
-	own := m.Entries[len(m.Entries)-1]
-	if own.IsPage() || own.Section.Object != name {
-		return Entry{}, ErrMalformed
-	}
-	return own, nil
 }

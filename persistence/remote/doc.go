@@ -23,6 +23,13 @@
 // Each pointer has the CRC-32C of what it points to, from the Tier in the metadata down to the
 // blocks. That also covers offsets and leader epochs, which a batch's own checksum leaves out.
 //
+// # Lost objects
+//
+// An object's manifest and pages repeat the manifest of its predecessor, and its name links to that
+// predecessor (Name.After). So only the entry of the newest object has no second copy. If that
+// object is lost, later manifests list it with a placeholder: an entry whose index has the length
+// 1. Reading a placeholder fails until the object is back, whose trailer then leads to its index.
+//
 // # Format 1
 //
 // Numbers are signed varints, except for checksums and the trailer, which have 4 bytes and are

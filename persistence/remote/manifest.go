@@ -68,6 +68,8 @@ func (m *Manifest) Find(offset int64) (Entry, error) {
 	return rest[0], nil
 }
 
+func (m *Manifest) last() Entry { return m.Entries[len(m.Entries)-1] }
+
 // From returns the entries that end after an offset.
 func (m *Manifest) From(offset int64) []Entry {
 	return m.Entries[sort.Search(len(m.Entries), func(i int) bool { return m.Entries[i].Next > offset }):]

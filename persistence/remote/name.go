@@ -21,7 +21,8 @@ type Name struct {
 	LeaderEpoch int32
 	// Version is the one version of the partition's tier that can add the object.
 	Version int64
-	// Nonce is random, so that no name is written twice with different bytes.
+	// Nonce has random bits, so that no name is written twice with different records. After sets
+	// the other bits.
 	Nonce uint64
 }
 

@@ -1,7 +1,9 @@
 package remote
 
 import (
+	"cmp"
 	"encoding/binary"
+	"errors"
 	"slices"
 
 	"github.com/troupe-broker/troupe/persistence/logview"
@@ -41,6 +43,18 @@ func ReadManifest(store logview.Store, t *logview.Tier) (*Manifest, error) {
 	if !t.HasRecords() {
 		return nil, nil
 	}
+	m, damage := readManifestSection(store, t)
+	if !isLost(damage) || errors.Is(damage, logview.ErrNoObject) {
+		return m, damage
+	}
+	m, _, err := readTail(store, t.Manifest.Object) // a rebuilt object may have another manifest
+	if err != nil || m.Entries[0].Base > t.Start || m.last().Next != t.End {
+		return nil, cmp.Or(unlessDamaged(err), damage)
+	}
+	return m, nil
+}
+
+func readManifestSection(store logview.Store, t *logview.Tier) (*Manifest, error) {
 	data, err := readSection(store, t.Manifest, maxManifestBytes, nil)
 	if err != nil {
 		return nil, ReadError(err, t.Manifest.Object, t.Start, t.End)
@@ -48,8 +62,20 @@ func ReadManifest(store logview.Store, t *logview.Tier) (*Manifest, error) {
 	return DecodeManifest(t, data)
 }
 
-// ReadPage reads the page of an entry.
+// ReadPage reads the page of an entry. It finds the entries of a lost page in an earlier object.
 func ReadPage(store logview.Store, e Entry) (*Manifest, error) {
+	m, damage := readPageSection(store, e)
+	if !isLost(damage) {
+		return m, damage
+	}
+	m, err := salvagePage(store, e)
+	if m == nil {
+		return nil, cmp.Or(err, damage)
+	}
+	return m, nil
+}
+
+func readPageSection(store logview.Store, e Entry) (*Manifest, error) {
 	data, err := readSection(store, e.Section, maxManifestBytes, nil)
 	if err != nil {
 		return nil, ReadError(err, e.Section.Object, e.Base, e.Next)
@@ -59,6 +85,10 @@ func ReadPage(store logview.Store, e Entry) (*Manifest, error) {
 
 // ReadIndex reads the index of an object.
 func ReadIndex(store logview.Store, e Entry) (*Index, error) {
+	e, err := resolve(store, e)
+	if err != nil {
+		return nil, err
+	}
 	data, err := readSection(store, e.Section, maxIndexBytes, nil)
 	if err != nil {
 		return nil, ReadError(err, e.Section.Object, e.Base, e.Next)
@@ -126,6 +156,10 @@ func checkBlocks(blocks []Block, data []byte) error {
 // ReadObject reads a whole object and checks every byte. Its memory is room if that is large
 // enough. The batches are its first e.Bytes.
 func ReadObject(store logview.Store, e Entry, room []byte) ([]byte, *Index, error) {
+	e, err := resolve(store, e)
+	if err != nil {
+		return nil, nil, err
+	}
 	name := e.Section.Object
 	stat, err := store.Stat(name)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -50,6 +51,15 @@ func (b *bucket) Stat(name string) (logview.Object, error) {
 	return logview.Object{Name: name, Size: int64(len(data))}, nil
 }
 
+func (b *bucket) List(prefix string, each func(logview.Object) error) (err error) {
+	for name := range b.objects {
+		if err == nil && strings.HasPrefix(name, prefix) {
+			err = each(logview.Object{Name: name})
+		}
+	}
+	return err
+}
+
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)
@@ -73,6 +83,8 @@ type partition struct {
 	tier     logview.Tier
 	manifest *Manifest
 	aborted  []logview.AbortedTxn
+	// rename changes the names of new objects, which otherwise have no links.
+	rename func(Name) Name
 }
 
 func newPartition(blockBytes, pageEntries int) *partition {
@@ -84,6 +96,9 @@ const uploadMillis = 900
 func (p *partition) upload(base int64, batches ...[]byte) string {
 	p.builder.Reset()
 	name := Name{ids.PartitionID{Topic: ids.TopicID{7}, Index: 3}, base, 2, p.tier.Version + 1, 0xabc}
+	if p.rename != nil {
+		name = p.rename(name)
+	}
 	err := p.builder.Add(slices.Concat(batches...))
 	object, after, m, finishErr := p.builder.Finish(name, &p.tier, p.manifest, p.tier.End, p.aborted, time.UnixMilli(uploadMillis))
 	must(0, cmp.Or(err, finishErr))
@@ -253,12 +268,14 @@ func TestFormat1StaysAsItIs(t *testing.T) {
 func TestDamageAtEveryByteIsNoticed(t *testing.T) {
 	p, last := sample()
 	e, object, pin := must(p.find(2)), p.store.objects[last], EncodePin(Pin{[]logview.Tier{p.tier}})
+	page, intact := p.manifest.Entries[0].Section, must(p.scan(0))
 	for i := range object {
 		object[i] ^= 1
 		if _, err := CheckObject(e, object); !IsDamaged(err) {
 			t.Errorf("a change of byte %d gives %v", i, err)
 		}
-		if _, err := p.scan(0); i < len(object)-trailerBytes && !IsDamaged(err) {
+		isNeeded := i < len(object)-trailerBytes && (int64(i) < page.Position || int64(i) >= page.Position+page.Length)
+		if got, err := p.scan(0); IsDamaged(err) != isNeeded || bytes.Equal(got, intact) == isNeeded {
 			t.Errorf("a scan with a change of byte %d gives %v", i, err)
 		}
 		object[i] ^= 1

@@ -61,14 +61,14 @@ func (m *Manifest) MaxTimestamp(store logview.Store, start int64) (at logview.Ti
 	}
 	largest := int64(-1)
 	for _, e := range m.From(start) {
-		if e.Base >= start {
+		if e.Base >= start && e.MaxTimestamp != unknownTimestamp {
 			largest = max(largest, e.MaxTimestamp)
 		}
 	}
 	err = m.visit(store, start, func(e Entry) (open bool, err error) {
 		switch {
 		case e.MaxTimestamp <= largest:
-		case e.Base >= start:
+		case e.Base >= start && e.MaxTimestamp != unknownTimestamp:
 			largest = e.MaxTimestamp
 		case e.IsPage():
 			open = true

@@ -35,7 +35,8 @@ func (p *Partition) DamagedTo() (offset int64) {
 // Unreadable checks an offset that a response reports as damaged. An upload that was given up can
 // be: the simulator deletes objects before the lease of a node that is cut off has ended.
 func (h *History) Unreadable(p *Partition, offset int64) {
-	if !p.IsDamaged(offset) && offset >= min(p.deleteRequestedTo, p.uploadedTo) {
+	isLost := p.lostObject.first <= offset && offset < p.lostObject.next
+	if !p.IsDamaged(offset) && !isLost && offset >= min(p.deleteRequestedTo, p.uploadedTo) {
 		h.Fail(DamageIsNamed, "%s: offset %d was reported as damaged, and the damaged ranges are %v.", p, offset, p.damage)
 	}
 }

@@ -343,6 +343,8 @@ type Partition struct {
 	deletedTo int64
 	// uploadedTo is the largest end that its tier has had.
 	uploadedTo int64
+	// lostObject has the offsets of the object that the store has lost.
+	lostObject offsetRange
 	// leaderEpoch is the largest that a client has seen.
 	leaderEpoch int32
 	// epochAtStart is the value of leaderEpoch when a node last started.

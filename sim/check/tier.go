@@ -33,6 +33,9 @@ func (p *Partition) Uploaded(end int64) {
 	}
 }
 
+// ObjectLost records that the store has lost the object with a range of offsets.
+func (p *Partition) ObjectLost(first, next int64) { p.lostObject = offsetRange{first, next} }
+
 // TieringEndRequested must be called before tiering is switched off, which deletes the uploads.
 // A request without a response may take effect at any later time.
 func (t *Topic) TieringEndRequested() {

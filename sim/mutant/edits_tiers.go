@@ -8,6 +8,9 @@ import (
 
 // needsStore reports whether only seeds with an object store can find the bug.
 func (m Mutant) needsStore() bool {
+	if m.World == Swarm { // its seeds draw their store themselves
+		return false
+	}
 	return slices.ContainsFunc(tierEdits, func(e edit) bool { return strings.Contains(e.new, strconv.Quote(m.Name)) })
 }
 
@@ -61,6 +64,16 @@ if planted.Is("tier-aborts-lost") {
 	aborted = nil
 }
 name := remote.Name{`},
+	{"actors/tier/upload.go", `if m.IsSalvaged() {`, `if m.IsSalvaged() {
+if planted.Is("tier-loss-stops-uploads") {
+	return remote.ReadManifest(store, t)
+}
+`},
+	{"actors/tier/reading/requests.go", `case e.IsPage():`, `
+case planted.Is("tier-loss-skipped") && e.Section.Length == 1 && e.Next < r.Tier.End:
+	r.Offset = e.Next
+	m.readTier(now, r)
+case e.IsPage():`},
 	{"actors/partition/view.go", `p.published.Tier = leadership.Tier`, `p.published.Tier = leadership.Tier
 if planted.Is("tier-forgotten") && leadership.Tier.OrZero().LastEpoch != leadership.LeaderEpoch {
 	p.published.Tier = nil

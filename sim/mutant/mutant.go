@@ -295,6 +295,8 @@ var All = []Mutant{
 	{"tier-aborts-lost", 1, "An object lacks its aborted transactions."},
 	{"tier-unstable-uploaded", 1, "Records of open transactions are uploaded."},
 	{"tier-producers-unsent", 3, "A replica that starts where the tier ends gets no producers."},
+	{"tier-loss-stops-uploads", Swarm, "Uploads wait for a lost object that has the manifest."},
+	{"tier-loss-skipped", Swarm, "Readers pass the records of a lost object without an error."},
 	{"tier-short-log-leads", 3, "A leader appends to a log that does not continue the tier."},
 	{"backup-pause-ignored", 1, "Transactions are committed during a backup's pause."},
 	{"backup-pause-undrained", 3, "A backup's pause does not wait for the markers of earlier commits."},

@@ -243,14 +243,17 @@ func damagedObjects(t *testing.T, s3 *servers.S3) {
 	c.restart(urlOf(s3, "damage")).AwaitReady()
 	c.checkRecords("orders", records)
 
-	// The newest object has the manifest. Without it, uploads wait until its records are given up.
+	// The newest object has the manifest. Its loss costs only its own records, and uploads go on.
 	must(t, s3.Client.RemoveObject(t.Context(), s3.Bucket, names[len(names)-1], minio.RemoveObjectOptions{}))
+	c.restart(urlOf(s3, "damage")).AwaitReady()
 	later := c.fill("orders", 0, 1)
-	wait.NoError(t, patience, func() error { return lacks(c.Node(1).Log(), "object store not updated") })
-	if out, code := c.troupe("topic", "delete-records", "orders/0=300"); code != 0 {
-		t.Fatal(out)
-	}
 	c.awaitCold("orders", 1)
+	if r, err := c.fetchAt("orders", 0); err != nil || !bytes.Equal(r.Value, records[0].Value) {
+		t.Fatalf("before the lost records, a consumer gets %v, %v", r, err)
+	}
+	if r, err := c.fetchAt("orders", 299); err != kerr.CorruptMessage {
+		t.Fatalf("for a lost record, a consumer gets %v, %v", r, err)
+	}
 	if r, err := c.fetchAt("orders", 300); err != nil || !bytes.Equal(r.Value, later[0].Value) {
 		t.Fatalf("after the lost records, a consumer gets %v, %v", r, err)
 	}

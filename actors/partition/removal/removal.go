@@ -124,6 +124,9 @@ func (s State) StartOver(at, divergingEnd int64) Truncation {
 	switch {
 	case divergingEnd == s.End: // the leader has all of these records
 		return s.truncation(at, true, s.End)
+	// Neither the tier nor the leader has the records from divergingEnd up to at.
+	case s.Leadership.Tier.HasRecords() && 0 < divergingEnd && divergingEnd < at:
+		return Truncation{To: at, Fully: true, From: s.Start, SetAside: s.Start < s.End}
 	case s.uncompared(): // the leader no longer knows where the logs diverge
 		return s.truncation(at, true, s.Start)
 	}

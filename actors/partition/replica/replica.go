@@ -41,7 +41,8 @@ type Replica struct {
 	pendingISR pendingISR
 	// epochStart is where this replica's log ended when the leader epoch began.
 	epochStart int64
-	// logStart is the log start that followers are sent. It falls only with a truncation.
+	// logStart is the log start that followers are sent. It falls only with a truncation, or to
+	// the start of a tier that ends below it.
 	logStart int64
 	// mustResign: this node leads and cannot append any more, so another replica should lead.
 	mustResign bool
@@ -177,6 +178,9 @@ func (r *Replica) setLeadership(leadership *message.Leadership, now time.Time) {
 	if !again {
 		r.leaderHighWatermark = unknown
 		r.epochStart = r.end
+	}
+	if t := leadership.Tier; !again && t.HasRecords() && r.logStart > t.End {
+		r.logStart = t.Start // the start from before tiering would delete records that lack an upload
 	}
 	if !unchanged {
 		r.pendingISR = pendingISR{}

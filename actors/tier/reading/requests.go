@@ -204,7 +204,9 @@ func decodedDownload[T interface{ MemoryBytes() int }](k kind, s logview.Section
 }
 
 func manifestDownload(t *logview.Tier) *Download {
-	return decodedDownload(kindManifest, t.Manifest, func(s logview.Store) (*remote.Manifest, error) { return remote.ReadManifest(s, t) })
+	return decodedDownload(kindManifest, t.Manifest, func(s logview.Store) (*remote.Manifest, error) {
+		return remote.SalvageManifest(s, t, time.Time{}) // readers need no age
+	})
 }
 
 func pageDownload(e remote.Entry) *Download {
