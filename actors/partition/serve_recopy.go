@@ -63,6 +63,8 @@ func (p recopier) release(c stage.Context, node message.NodeID, leaderEpoch int3
 		return message.NotLeaderOrFollower
 	case len(p.repairs.damaged) > 0:
 		return message.CorruptMessage
+	case p.tierLog().hasGap(): // the follower may have the only copy of older records
+		return message.OffsetNotAvailable
 	case l.shared < 0 || p.replica.Unproven() || p.replica.Resigned():
 		return message.OffsetNotAvailable
 	}
