@@ -40,6 +40,7 @@ func (n *Node) Close() error {
 	if logged {
 		n.log.Info("the broker has stopped", "took", time.Since(began).Round(time.Millisecond), "clean", err == nil)
 	}
+	n.awaitLastLines()
 	return err
 }
 

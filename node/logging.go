@@ -19,17 +19,42 @@ import (
 // Logger returns a logger with the configured format and level. It logs a repeated cause at most
 // once a second.
 func (c *Config) Logger(to io.Writer) *slog.Logger {
+	h := c.logHandler(to)
+	held := &repeats{plain: h, open: map[string]*repeat{}, sums: map[string]*slog.Record{}}
+	return slog.New(&repeatLimiter{next: h, repeats: held})
+}
+
+// logHandler returns a handler with the configured format and level.
+func (c *Config) logHandler(to io.Writer) slog.Handler {
 	l := c.Layers()
 	o := &slog.HandlerOptions{}
 	var level slog.Level
 	if level.UnmarshalText([]byte(l.Text("log.level"))) == nil {
 		o.Level = level
 	}
-	var h slog.Handler = slog.NewTextHandler(to, o)
 	if l.Text("log.format") == "json" {
-		h = slog.NewJSONHandler(to, o)
+		return slog.NewJSONHandler(to, o)
 	}
-	return slog.New(&repeatLimiter{next: h, repeats: &repeats{plain: h, open: map[string]*repeat{}, sums: map[string]*slog.Record{}}})
+	return slog.NewTextHandler(to, o)
+}
+
+// openLog creates the log and the audit log. Neither waits for the writer.
+func (n *Node) openLog(to io.Writer) {
+	n.output, n.sharesOutput = to.(*LogOutput)
+	if !n.sharesOutput {
+		n.output = NewLogOutput(to)
+	}
+	n.output.useFormat(n.config)
+	logger := func(kind logKind) *slog.Logger { return n.config.Logger(logWriter{n.output, kind}) }
+	n.log = logger(generalLog)
+	n.audit = audit.NewSplit(logger(accessLog), logger(changeLog))
+}
+
+// awaitLastLines flushes the output, unless the program that shares it does so.
+func (n *Node) awaitLastLines() {
+	if !n.sharesOutput {
+		n.output.Flush(StopLogTimeout)
+	}
 }
 
 // loggedSettings returns the settings that differ from their defaults, for the log line of the

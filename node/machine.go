@@ -23,11 +23,13 @@ type Machine struct {
 
 // Start is StartContext on this machine. A node with a Network must not have Config.Cluster.
 func (m Machine) Start(ctx context.Context, c *Config, logs io.Writer) (*Node, error) {
-	n := &Node{ctx: ctx, config: c, machine: m, log: c.Logger(logs), failed: make(chan struct{}), actorsReady: make(chan struct{}),
+	n := &Node{ctx: ctx, config: c, machine: m, failed: make(chan struct{}), actorsReady: make(chan struct{}),
 		closed: make(chan struct{}), imageChanges: make(chan struct{}, 1)}
+	n.openLog(logs)
 	if err := n.start(); err != nil {
 		return nil, withDamageRemedy(errors.Join(err, n.Close()))
 	}
+	n.output.Flush(StartLogTimeout)
 	return n, nil
 }
 
@@ -41,6 +43,7 @@ func (n *Node) Kill() error {
 	if n.closing.Swap(true) {
 		return nil
 	}
+	defer n.awaitLastLines()
 	close(n.closed)
 	n.disk.unmount()
 	err := n.disconnect()

@@ -42,6 +42,10 @@ type Node struct {
 	// machine is empty unless the node runs inside of a test.
 	machine Machine
 	log     *slog.Logger
+	// output buffers the lines of log and audit.
+	output *LogOutput
+	// sharesOutput is set if the caller of Start has supplied output.
+	sharesOutput bool
 	// audit is the part of the log about logins, refusals and changes.
 	audit *audit.Log
 	lock  io.Closer
@@ -130,7 +134,6 @@ func StartContext(ctx context.Context, c *Config, logs io.Writer) (*Node, error)
 }
 
 func (n *Node) start() error {
-	n.audit = audit.New(n.log)
 	for _, note := range n.config.Notes {
 		n.log.Warn(note)
 	}
@@ -412,7 +415,7 @@ func (n *Node) registry() *prometheus.Registry { return n.metrics }
 // collectors returns the collectors of the broker's own metrics.
 func (n *Node) collectors() []prometheus.Collector {
 	return []prometheus.Collector{n.counters, http.ClusterCollector{Node: n.config.ID, Views: n.stage},
-		expiredCollector{n},
+		expiredCollector{n}, logCollector{n.output},
 		diskCollector{n.config.ID, n.stage}, meshCollector{n.mesh}, natsCollector{n.nats}, healthCollector{n},
 		spaceCollector{n}, linkCollector{n},
 		registryCollector{n}, storeCollector{n}, &n.schemaRefusals, n.clientMetrics}

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"runtime"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -72,9 +74,23 @@ A broker whose disk has failed exits with code 1: start it again.`,
 	return c
 }
 
+// killLogTimeout is how long the exit after a second signal waits for blocked output.
+const killLogTimeout = 500 * time.Millisecond
+
+// run prints the broker's error itself, so that it follows the log and cannot block the exit.
 func (s *serverFlags) run(c *cobra.Command) error {
-	stopped := stopOnSignal(c.Context(), c.ErrOrStderr(), nil)
-	config, err := s.config(stopped, c)
+	logs := node.NewLogOutput(c.ErrOrStderr())
+	defer logs.Flush(node.StopLogTimeout)
+	if err := s.serve(c, logs); err != nil {
+		printEscaped(logs, "troupe: %v\n", err)
+		return errReported
+	}
+	return nil
+}
+
+func (s *serverFlags) serve(c *cobra.Command, logs *node.LogOutput) error {
+	stopped := stopOnSignal(c.Context(), logs, func() { logs.Flush(killLogTimeout) })
+	config, err := s.config(stopped, c, logs)
 	if errors.Is(err, context.Canceled) {
 		return nil // it was stopped while it waited for its address
 	}
@@ -90,10 +106,10 @@ func (s *serverFlags) run(c *cobra.Command) error {
 		// Without /debug/pprof the profile, which takes 2 MiB, cannot be read.
 		runtime.MemProfileRate = 0
 	}
-	log := config.Logger(c.ErrOrStderr())
+	log := config.Logger(logs)
 	slog.SetDefault(log) // libraries use the default logger
 	starting := superviseStart(log)
-	n, err := node.StartContext(stopped, config, c.ErrOrStderr())
+	n, err := node.StartContext(stopped, config, logs)
 	starting.end()
 	if err != nil {
 		if stopped.Err() != nil && errors.Is(err, context.Canceled) {
@@ -101,9 +117,7 @@ func (s *serverFlags) run(c *cobra.Command) error {
 		}
 		return err
 	}
-	if _, err := fmt.Fprintln(c.OutOrStdout(), n.Ready()); err != nil {
-		log.Warn("the ready line could not be written to the standard output", "err", err)
-	}
+	printReadyLine(c.OutOrStdout(), n.Ready(), log)
 	serving := superviseServing(log, n.Ready())
 	select {
 	case <-stopped.Done():
@@ -114,7 +128,22 @@ func (s *serverFlags) run(c *cobra.Command) error {
 	return n.Close()
 }
 
-func (s *serverFlags) config(ctx context.Context, c *cobra.Command) (*node.Config, error) {
+// printReadyLine leaves a blocked write running, so that the broker can still be stopped.
+func printReadyLine(out io.Writer, line string, log *slog.Logger) {
+	written := make(chan struct{})
+	go func() {
+		defer close(written)
+		if _, err := fmt.Fprintln(out, line); err != nil {
+			log.Warn("the ready line could not be written to the standard output", "err", err)
+		}
+	}()
+	select {
+	case <-written:
+	case <-time.After(node.StartLogTimeout):
+	}
+}
+
+func (s *serverFlags) config(ctx context.Context, c *cobra.Command, logs io.Writer) (*node.Config, error) {
 	s.sources.Env = os.Environ()
 	s.sources.Own = map[string]string{}
 	for flag, setting := range map[string]string{"data": "log.dirs", "listeners": "listeners", "http": "http.listener", "nats": "nats.listener", "node-id": "node.id",
@@ -127,7 +156,7 @@ func (s *serverFlags) config(ctx context.Context, c *cobra.Command) (*node.Confi
 		s.sources.Own["cluster.join"] = strings.Join(s.join, ",")
 	}
 	if s.advertiseFrom != "" {
-		advertised, err := node.AwaitAdvertised(ctx, s.advertiseFrom, c.ErrOrStderr())
+		advertised, err := node.AwaitAdvertised(ctx, s.advertiseFrom, logs)
 		if err != nil {
 			return nil, err
 		}

@@ -5,6 +5,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"net"
 	"os"
 	"os/exec"
@@ -16,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
@@ -186,4 +188,36 @@ func TestTheServiceManagerIsNotified(t *testing.T) {
 			b.stopped()
 		})
 	}
+}
+
+// blockOutput gives a command a full pipe as standard output and standard error.
+func blockOutput(t *testing.T) func(*exec.Cmd) {
+	reader, writer, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = errors.Join(reader.Close(), writer.Close()) })
+	_ = writer.SetWriteDeadline(time.Now().Add(time.Second))
+	if _, err := writer.Write(make([]byte, 4<<20)); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatalf("the pipe is not full: %v", err)
+	}
+	return func(c *exec.Cmd) {
+		c.Stdout = writer
+		c.Stderr = writer
+	}
+}
+
+func TestBlockedOutputBlocksNoExit(t *testing.T) {
+	blocked, data := blockOutput(t), t.TempDir()
+	address := freeAddress(t)
+	running := startServer(t, blocked, "--data", data, "--listeners", "PLAINTEXT://"+address)
+	wait.NoError(t, time.Minute, func() error { return exec.Command("troupe", "topic", "list", "-b", address).Run() })
+
+	second := startServer(t, blocked, "--data", data)
+	defer time.AfterFunc(30*time.Second, func() { _ = second.Process.Kill() }).Stop()
+	if err := second.Wait(); second.ProcessState.ExitCode() != exitFailed {
+		t.Errorf("a failed start ended with %v", err)
+	}
+	running.send(syscall.SIGTERM)
+	running.stopped()
 }

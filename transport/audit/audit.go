@@ -64,6 +64,8 @@ func (c Client) attributes(request string, a access.Action) []any {
 // Log is the audit log. Its methods may be called from any goroutine. Nil writes nothing.
 type Log struct {
 	log *slog.Logger
+	// changes gets the administrative changes instead of log.
+	changes *slog.Logger
 
 	// mu guards the fields below.
 	mu sync.Mutex
@@ -77,7 +79,10 @@ type Log struct {
 const interval = time.Minute
 
 // New returns an audit log that writes to log.
-func New(log *slog.Logger) *Log { return &Log{log: log} }
+func New(log *slog.Logger) *Log { return NewSplit(log, log) }
+
+// NewSplit returns an audit log that writes administrative changes to a logger of their own.
+func NewSplit(log, changes *slog.Logger) *Log { return &Log{log: log, changes: changes} }
 
 // LoggedIn records that a client has been authenticated.
 func (l *Log) LoggedIn(who Client) {
@@ -145,7 +150,8 @@ func (l *Log) Changed(who Client, request string, c Change) {
 	if c.Unconfirmed {
 		result = "unknown"
 	}
-	l.log.Info(changed, append(who.attributes(request, c.Action), "change", c.Text, "rule", shorten(c.Rule), "result", result)...)
+	l.changes.Info(changed, append(who.attributes(request, c.Action),
+		"change", c.Text, "rule", shorten(c.Rule), "result", result)...)
 }
 
 // record writes an event's line, unless it is counted as a repetition. sourceKey is the attribute

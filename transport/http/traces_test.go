@@ -146,3 +146,23 @@ func TestTraceErrorsAreLogged(t *testing.T) {
 		t.Errorf("the log has %q", lines.String())
 	}
 }
+
+func TestAHangingCollectorBlocksNoSpan(t *testing.T) {
+	resume := make(chan struct{})
+	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-resume }))
+	defer s.Close()
+	traces, err := NewTraces(traceOptions(s.URL, 1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer traces.Close(slog.New(slog.DiscardHandler))
+	defer close(resume)
+	began := time.Now()
+	for i := range 10_000 { // several times the exporter's queue
+		_, end := traces.Begin("Produce", began)
+		end(began)
+		if time.Since(began) > 20*time.Second {
+			t.Fatalf("span %d has waited for the collector", i)
+		}
+	}
+}
