@@ -29,7 +29,7 @@ var (
 // Describe implements prometheus.Collector.
 func (h healthCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, desc := range []*prometheus.Desc{underReplicatedDesc, underMinISRDesc, leaderlessDesc, repairingDesc, ledDesc, controllerDesc, levelDesc,
-		readyDesc, diskBytesDesc, diskFreeDesc, diskFullDesc, lagDesc, progressDesc, setAsideDesc} {
+		readyDesc, diskBytesDesc, diskFreeDesc, diskFullDesc, lagDesc, unknownLagDesc, progressDesc, setAsideDesc} {
 		to <- desc
 	}
 	for _, desc := range slices.Concat(queueDescs, mirrorDescs, clientStateDescs) {

@@ -45,7 +45,7 @@ func detailsOf(g *admin.Group) groupDetails {
 	return s
 }
 
-func lacksLag(p admin.PartitionLag) bool { return p.Err != nil }
+func lacksLag(p admin.PartitionLag) bool { return p.IsUnknown() }
 func lacksAge(p admin.PartitionLag) bool { return lacksLag(p) || p.Lag != nil && p.LagSeconds == nil }
 
 // totalText formats a value over all partitions, and marks it if that of some is unknown.

@@ -12,9 +12,17 @@ const scrapeTimeout = 2 * time.Second
 // GroupTopic is a consumer group and a topic that it reads.
 type GroupTopic struct{ Group, Topic string }
 
+// TopicLag is the lag of a group in a topic.
+type TopicLag struct {
+	// Records are known to wait.
+	Records int64
+	// UnknownPartitions counts the partitions in which more records may wait.
+	UnknownPartitions int
+}
+
 // CurrentLags measures the lag in records of the groups that this node coordinates, in partitions
 // whose leaders answer. It takes the ends from the leaders, because a follower learns them later.
-func (h *History) CurrentLags() map[GroupTopic]int64 {
+func (h *History) CurrentLags() map[GroupTopic]TopicLag {
 	img := h.sources.image()
 	if img == nil || img.Topic(message.OffsetsTopic) == nil {
 		return nil
@@ -29,14 +37,21 @@ func (h *History) CurrentLags() map[GroupTopic]int64 {
 	}
 	m.askAll(asks)
 	m.readRemoteStarts(img)
-	lags := map[GroupTopic]int64{}
+	lags := map[GroupTopic]TopicLag{}
 	for _, c := range m.coordinators {
 		for name, g := range c.groups {
+			h.resumeCounting(name, g)
 			for _, at := range g.positions {
-				if at.partition.isCurrent {
-					topic, _ := img.Partition(at.partition.id)
-					lags[GroupTopic{name, topic.Name}] += at.lag().Records
+				topic, _ := img.Partition(at.partition.id)
+				if topic == nil {
+					continue
 				}
+				sum := lags[GroupTopic{name, topic.Name}]
+				sum.Records += at.lag().Records
+				if at.hasUnknownLag() {
+					sum.UnknownPartitions++
+				}
+				lags[GroupTopic{name, topic.Name}] = sum
 			}
 		}
 	}

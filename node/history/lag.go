@@ -86,6 +86,7 @@ func (m *lagMeter) measure(now time.Time) (all []measuredGroup) {
 	m.eachPosition(func(at *position) { at.partition.lowest = min(at.partition.lowest, at.offset) })
 	maps.DeleteFunc(m.partitions, func(_ message.PartitionID, p *readPartition) bool { return p.lowest == math.MaxInt64 })
 	m.readEnds(now, img)
+	m.eachPosition((*position).startCounting)
 	m.inspectUnread(now)
 	for index, c := range m.coordinators {
 		for name, g := range c.groups {
@@ -133,7 +134,7 @@ func (m *lagMeter) listGroups(img *image.Image) {
 		if view := m.sources.view(t.PartitionID(i)); view != nil {
 			version.end = view.Bounds().HighWatermark
 		}
-		if c := m.coordinators[i]; c != nil && c.version == version {
+		if c := m.coordinators[i]; c != nil && c.version == version && !c.hasChangedTopics(img) {
 			continue
 		}
 		asks = append(asks, request{message.CoordinatorAt(node, t.PartitionID(i)), list, func(answer any) {
@@ -158,18 +159,20 @@ func (m *lagMeter) updateGroups(before *coordinated, listed *message.CommittedLi
 			old = before.groups[one.Group]
 		}
 		m.work += len(one.Offsets)
-		if slices.Equal(old.committed, one.Offsets) && !slices.ContainsFunc(old.positions, position.isDeleted) {
+		if slices.Equal(old.committed, one.Offsets) && old.hasSamePartitions(img) {
 			groups[one.Group] = old
 			continue
 		}
 		g := &readingGroup{committed: one.Offsets, positions: make([]position, 0, len(one.Offsets))}
 		for _, o := range one.Offsets {
 			t := img.Topic(o.Topic)
-			if t == nil || t.Partition(o.Partition) == nil || o.Offset < 0 || o.Offset == math.MaxInt64 {
+			if t == nil || t.Partition(o.Partition) == nil || o.Offset == math.MaxInt64 {
 				continue
 			}
-			at := position{partition: m.partition(t.PartitionID(o.Partition)), offset: o.Offset}
-			if was := old.find(at.partition, len(g.positions)); was != nil && was.offset == o.Offset {
+			at := position{partition: m.partition(t.PartitionID(o.Partition)), offset: o.Offset,
+				awaitsCommit: o.Offset < 0, countedFrom: notCounted}
+			was := old.find(at.partition, len(g.positions))
+			if was != nil && was.offset == at.offset && was.awaitsCommit == at.awaitsCommit {
 				at = *was
 			} else if was != nil {
 				at.tracker = was.tracker
@@ -179,9 +182,25 @@ func (m *lagMeter) updateGroups(before *coordinated, listed *message.CommittedLi
 				g.topics = append(g.topics, t.Name)
 			}
 		}
+		m.addAbsent(img, g)
 		groups[one.Group] = g
 	}
 	return groups
+}
+
+// hasChangedTopics reports whether a topic of any group has grown or was deleted.
+func (c *coordinated) hasChangedTopics(img *image.Image) bool {
+	for _, g := range c.groups {
+		if !g.hasSamePartitions(img) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasSamePartitions reports whether none of the group's topics has grown or was deleted.
+func (g *readingGroup) hasSamePartitions(img *image.Image) bool {
+	return len(g.positions) == g.partitionCount(img) && !slices.ContainsFunc(g.positions, position.isDeleted)
 }
 
 // find returns the group's position in a partition, which is likely at an index; nil: it has none.

@@ -46,7 +46,12 @@ type readPartition struct {
 // position is a committed offset, with what is known of the first unread record.
 type position struct {
 	partition *readPartition
-	offset    int64
+	// offset is -1 without a commit.
+	offset int64
+	// awaitsCommit is set if members subscribe to the partition and have not committed in it.
+	awaitsCommit bool
+	// countedFrom stands in for a missing offset: the end when the subscription was first measured.
+	countedFrom int64
 	// next is the first unread offset that the fields below are about.
 	next int64
 	// behindSince is when there first was an unread record; zero: there is none.
@@ -145,7 +150,11 @@ func (p *readPartition) setEnd(now time.Time, end, stable int64) {
 }
 
 func (at *position) place() lag.Position {
-	return lag.Position{Committed: at.offset, Start: at.partition.start, End: at.partition.ends.End(), MarkersEnd: at.markersEnd}
+	p, from := at.partition, at.offset
+	if from < 0 {
+		from = at.countedFrom
+	}
+	return lag.Position{Committed: from, Start: p.start, End: p.ends.End(), MarkersEnd: at.markersEnd}
 }
 
 func (at *position) lag() lag.Lag { return lag.Of(at.place()) }
@@ -175,7 +184,7 @@ func (at *position) addLag(now time.Time, sum *vitals.GroupLag) {
 	if p.isDeleted {
 		return
 	}
-	sum.AtLeast = sum.AtLeast || !p.isCurrent
+	sum.AtLeast = sum.AtLeast || at.hasUnknownLag()
 	sum.Records += at.lag().Records
 	switch {
 	case !at.update(now):

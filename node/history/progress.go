@@ -25,12 +25,16 @@ type measuredPartition struct {
 	isExact  bool
 	// isHeldBack is set if the first unread record belongs to an open transaction.
 	isHeldBack bool
+	// isUncommitted is set if place has the position's countedFrom instead of a committed offset.
+	isUncommitted bool
+	hasUnknownLag bool
 }
 
 // track adds the position to its tracker, after update.
 func (at *position) track(now time.Time) measuredPartition {
 	p := at.partition
-	m := measuredPartition{id: p.id, place: at.place(), isExact: p.isCurrent}
+	m := measuredPartition{id: p.id, place: at.place(), isExact: p.isCurrent,
+		isUncommitted: at.offset < 0, hasUnknownLag: at.hasUnknownLag()}
 	switch stable := p.stables.End(); {
 	case at.behindSince.IsZero():
 	case at.next == stable:
@@ -44,7 +48,7 @@ func (at *position) track(now time.Time) measuredPartition {
 			m.readable = committed
 		}
 	}
-	if p.isCurrent {
+	if p.isCurrent && !m.isUncommitted {
 		at.tracker.Observe(now, progress.Sample{Position: m.place, Arrived: m.readable})
 	}
 	m.tracker = at.tracker
@@ -61,7 +65,7 @@ func (s *groupSeries) waits(img *image.Image, names []string, visible kafka.Visi
 		}
 		for i := range g.partitions {
 			m := &g.partitions[i]
-			if topic, _ := img.Partition(m.id); topic != nil {
+			if topic, _ := img.Partition(m.id); topic != nil && !m.isUncommitted {
 				w := m.tracker.Waits(now)
 				w.Topic = topic.Name
 				w.Partition = m.id.Index
@@ -114,17 +118,27 @@ func (h *History) CurrentProgress() map[GroupTopic]progress.State {
 			continue
 		}
 		facts := progress.Group{Reported: *d.reported, HasMembers: len(d.reported.Members) > 0, Patience: progress.DefaultPatience}
+		hasUnknownLag := map[string]bool{}
 		for i := range g.partitions {
-			if topic, _ := img.Partition(g.partitions[i].id); topic != nil {
-				p := d.facts(topic.Name, &g.partitions[i])
-				p.IsCopy = topic.IsMirrored()
-				p.Retention, p.HasSizeLimit = limits.of(&h.sources, img, topic)
-				facts.Partitions = append(facts.Partitions, p)
+			m := &g.partitions[i]
+			topic, _ := img.Partition(m.id)
+			if topic == nil {
+				continue
 			}
+			p := d.facts(topic.Name, m)
+			// A consumer without a commit may have skipped the records from before its assignment.
+			mayBeSkipped := m.isUncommitted && p.Age > d.reported.Members[p.Owner].Assigned
+			hasUnknownLag[p.Topic] = hasUnknownLag[p.Topic] || m.hasUnknownLag || mayBeSkipped
+			if (m.isUncommitted && p.Age == 0) || mayBeSkipped {
+				continue
+			}
+			p.IsCopy = topic.IsMirrored()
+			p.Retention, p.HasSizeLimit = limits.of(&h.sources, img, topic)
+			facts.Partitions = append(facts.Partitions, p)
 		}
 		for i, v := range facts.Judge() {
 			of := GroupTopic{g.name, facts.Partitions[i].Topic}
-			states[of] = progress.Worse(states[of], v.State())
+			states[of] = progress.Worse(states[of], v.State().Qualified(hasUnknownLag[of.Topic]))
 		}
 	}
 	return states
@@ -135,6 +149,10 @@ func (h *History) CurrentProgress() map[GroupTopic]progress.State {
 func (d describedGroup) facts(topic string, m *measuredPartition) progress.Partition {
 	p := progress.Partition{Topic: topic, Owner: d.owners[topic][m.id.Index], Position: m.place, Offset: d.reported.Offsets[topic][m.id.Index],
 		IsHeldBack: m.isHeldBack, Measured: m.tracker.Waits(time.Now()), Assumed: progress.FirstInterval}
+	if m.isUncommitted {
+		p.Position.Committed = -1
+		p.Offset.Unchanged = progress.UnknownAge
+	}
 	if !m.readable.IsZero() {
 		p.Age = max(time.Since(m.readable), 1)
 	}

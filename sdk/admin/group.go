@@ -21,7 +21,8 @@ type Group struct {
 	Protocol     string   `json:"protocol"` // how partitions are assigned
 	Coordinator  int32    `json:"coordinator"`
 	Members      []Member `json:"members"`
-	// Lag is in records, over all partitions with a committed offset.
+	// Lag is in records, over all partitions with a committed offset. It is a lower bound if
+	// [PartitionLag.IsUnknown] holds for any partition.
 	Lag int64 `json:"lag"`
 	// LagSeconds is the age of the oldest unread record, after [Client.MeasureAges].
 	LagSeconds float64        `json:"lag_seconds"`
@@ -54,6 +55,7 @@ func newMember(id string, instance *string, client, host string) Member {
 
 // DescribeGroup returns a group of any type with its members, and its lag in records in each
 // partition that is assigned or has a committed offset. A missing group is [ErrUnknownGroup].
+// A group without an assignment also gets the other partitions of its topics that have records.
 // The start offsets of a share group count as committed. [Client.DescribeQueue] has more.
 func (c *Client) DescribeGroup(ctx context.Context, name string) (*Group, error) {
 	s, err := c.findGroup(ctx, name)
@@ -71,7 +73,9 @@ func (c *Client) DescribeGroup(ctx context.Context, name string) (*Group, error)
 	if err != nil {
 		return nil, fmt.Errorf("the start offsets of what %s reads: %w", name, err)
 	}
-	s.setLags(listedBounds(starts, ends))
+	bounds := listedBounds(starts, ends)
+	s.addUncommitted(func(topic string) int { return len(ends[topic]) }, bounds)
+	s.setLags(bounds)
 	return &s, nil
 }
 

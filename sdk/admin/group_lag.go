@@ -35,6 +35,17 @@ type PartitionLag struct {
 	isShared bool
 }
 
+// IsUnknown reports whether records may wait that no lag counts: the partition has an error, or it
+// has records and no committed offset. The lag of its group is then a lower bound.
+func (p PartitionLag) IsUnknown() bool {
+	hasRecords := p.End != nil && *p.End > 0 && (p.Start == nil || *p.End > *p.Start)
+	return p.Err != nil || (p.Lag == nil && hasRecords && !p.isShared)
+}
+
+func comparePartitionLags(a, b PartitionLag) int {
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+}
+
 // addShared adds the partitions of a share group. Each can have several members, and names none.
 func (s *Group) addShared(partitions []QueuePartition) {
 	s.Partitions = []PartitionLag{}
@@ -69,9 +80,7 @@ func (s *Group) addCommitted(topic string, partition int32, offset int64, err er
 
 // addAssigned adds the members' partitions to those with a committed offset, and sorts them.
 func (s *Group) addAssigned() {
-	order := func(a, b PartitionLag) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	}
+	order := comparePartitionLags
 	slices.SortFunc(s.Partitions, order)
 	committed := len(s.Partitions)
 	for _, m := range s.Members {
@@ -114,6 +123,27 @@ func listedBounds(starts, ends kadm.ListedOffsets) boundsFunc {
 		}
 		return start.Offset, end.Offset, nil
 	}
+}
+
+// addUncommitted adds the other partitions of the group's topics, unless they are empty. A group
+// with an assignment has all its partitions already.
+func (s *Group) addUncommitted(partitionCount func(topic string) int, bounds boundsFunc) {
+	if slices.ContainsFunc(s.Partitions, func(p PartitionLag) bool { return p.isShared || p.Member != "" }) {
+		return
+	}
+	committed := s.Partitions
+	for _, topic := range s.Topics() {
+		for index := range int32(partitionCount(topic)) {
+			p := PartitionLag{Topic: topic, Partition: index}
+			if _, found := slices.BinarySearchFunc(committed, p, comparePartitionLags); found {
+				continue
+			}
+			if start, end, err := bounds(topic, index); end > max(start, 0) || err != nil {
+				s.Partitions = append(s.Partitions, p)
+			}
+		}
+	}
+	slices.SortFunc(s.Partitions, comparePartitionLags)
 }
 
 // setLags sets the lags in records.

@@ -57,7 +57,9 @@ func (c *Client) MeasureProgress(ctx context.Context, groups ...*Group) error {
 func (s *Group) setProgress(backlog []*partitionBacklog) {
 	var worst progress.State
 	states := map[partitionRef]progress.State{}
+	byTopic := map[string]progress.State{}
 	for _, b := range backlog {
+		byTopic[b.topic] = progress.Worse(byTopic[b.topic], b.verdict.State())
 		states[b.partitionRef] = b.verdict.State()
 		worst = progress.Worse(worst, b.verdict.State())
 	}
@@ -67,6 +69,10 @@ func (s *Group) setProgress(backlog []*partitionBacklog) {
 		if !isRead && p.Lag != nil {
 			state = progress.Unsubscribed
 		}
+		if state == "" && p.IsUnknown() && byTopic[p.Topic] == progress.CaughtUp {
+			state = progress.Unknown
+		}
+		state = state.Qualified(p.IsUnknown())
 		p.Progress = Progress(state)
 		worst = progress.Worse(worst, state)
 	}

@@ -93,6 +93,7 @@ func (c *Client) Survey(ctx context.Context, o SurveyOptions) (*Survey, error) {
 		s.loadOffsets(ctx, s.partitionsOfGroups())
 	}
 	for _, g := range s.Groups {
+		g.addUncommitted(s.partitionCount, s.boundsOf)
 		g.setLags(s.boundsOf)
 	}
 	return s, ctx.Err()

@@ -69,6 +69,13 @@ func (s *Survey) partitionsOfGroups() []partitionRef {
 	return s.partitionsOf(slices.Compact(topics)...)
 }
 
+func (s *Survey) partitionCount(topic string) int {
+	if t := s.byName[topic]; t != nil {
+		return len(t.Logs)
+	}
+	return 0
+}
+
 // boundsOf is the boundsFunc of the survey's logs.
 func (s *Survey) boundsOf(topic string, partition int32) (start, end int64, err error) {
 	if l := s.byName[topic].Log(partition); l != nil {

@@ -124,3 +124,50 @@ func TestDeletedRecordsAreNoLagAtANodeWithoutAReplica(t *testing.T) {
 	o.run("topic", "delete-records", "orders/0=7")
 	awaitPage(t, c.Node(g.Coordinator), "/metrics", `(?m)troupe_group_lag{group="billing",topic="orders"} 3$`)
 }
+
+func TestAPartitionWithoutACommitIsNotCaughtUp(t *testing.T) {
+	t.Parallel()
+	c := broker.NewCluster(t, []broker.Place{{Data: t.TempDir()}}, "group.initial.rebalance.delay.ms=0",
+		"min.insync.replicas=1", "offsets.topic.num.partitions=1")
+	o := operator{t, []string{"-b", c.Addrs()[0]}}
+	kafka := c.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	produce := func(partition int32, count int) {
+		for range count {
+			must(t, kafka.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Partition: partition}).FirstErr())
+		}
+	}
+	describe := func(group, pattern string, flags ...string) {
+		t.Helper()
+		out := o.run(append([]string{"group", "describe", group}, flags...)...)
+		if !regexp.MustCompile(pattern).MatchString(out) {
+			t.Errorf("want %s: %s", pattern, out)
+		}
+	}
+	metrics := func(patterns ...string) {
+		t.Helper()
+		awaitPage(t, c.Node(1), "/metrics", patterns...)
+	}
+	o.run("topic", "create", "orders", "--partitions", "3")
+	produce(0, 12)
+	hangAfter(t, c, "hung", 12)
+	commitEach(t, kadm.NewClient(kafka), "stopped", 12)
+
+	t.Log("empty partitions need no commit")
+	describe("hung", `lag 0 records.*caught-up`)
+	describe("stopped", `lag 0 records.*caught-up`)
+	metrics(`group="hung",progress="caught-up"`, `troupe_group_lag{group="stopped",topic="orders"} 0\n`)
+
+	produce(1, 5)
+	describe("hung", `lag - records, - s  progress (unknown|advancing|overdue|stuck)`)
+	describe("stopped", `(?s)lag - records, - s  progress unknown.*orders +1 +- +5 +- [^\n]*\n$`)
+	describe("stopped", `"lag": null,\s*"lag_seconds": null,\s*"partitions"`, "--json")
+	// The sample of the running group is the last sample of troupe_group_lag.
+	metrics(`troupe_group_lag{group="hung",topic="orders"} 5\n#`, `group="hung",progress="stuck"`,
+		`group="stopped",progress="unknown"`, `unknown_lag_partitions{group="stopped",topic="orders"} 1\n`)
+	describe("hung", `progress stuck`)
+	awaitPage(t, c.Node(1), "/group?name=stopped", "up to 5 more without a commit")
+
+	produce(0, 2)
+	describe("stopped", `lag at least 2 records`)
+	metrics(`troupe_group_lag{group="stopped",topic="orders"} 2\n`)
+}

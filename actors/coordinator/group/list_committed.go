@@ -22,15 +22,34 @@ func (g *Groups) listCommitted(now time.Time, m *message.ListCommitted) *message
 	for _, o := range measuredGroups(g.sorted(), m.Excess, now) {
 		var offsets []message.PartitionCommitted
 		for _, topic := range o.offsetTopics() {
-			for _, p := range o.offsetPartitions(topic) {
-				offsets = append(offsets, message.PartitionCommitted{Topic: topic, Partition: p, Offset: o.offsets[topic][p].offset})
-			}
+			offsets = g.appendCommitted(offsets, o, topic)
 		}
 		if len(offsets) > 0 && !o.isOfRedrive() {
 			answer.Groups = append(answer.Groups, message.GroupCommitted{Group: o.name, Offsets: offsets})
 		}
 	}
 	return answer
+}
+
+// appendCommitted appends a group's offsets in a topic. If it has some and subscribes to the topic,
+// the other partitions follow with the offset -1.
+func (g *Groups) appendCommitted(to []message.PartitionCommitted, o *Group, topic string) []message.PartitionCommitted {
+	before := len(to)
+	for _, p := range o.offsetPartitions(topic) {
+		if at := o.committedOffset(topic, p); at >= 0 {
+			to = append(to, message.PartitionCommitted{Topic: topic, Partition: p, Offset: at})
+		}
+	}
+	t, _ := g.cluster.Topic(topic)
+	if count := len(to) - before; count == 0 || count >= int(t.Partitions) || !o.hasMembers() || !o.subscribes(topic) {
+		return to
+	}
+	for p := range t.Partitions {
+		if o.committedOffset(topic, p) < 0 {
+			to = append(to, message.PartitionCommitted{Topic: topic, Partition: p, Offset: -1})
+		}
+	}
+	return to
 }
 
 // groupUse is how a group has committed, in milliseconds.

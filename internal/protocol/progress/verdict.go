@@ -27,6 +27,7 @@ const (
 	Unsubscribed  State = "unsubscribed"   // the group has gone on to other topics
 	Retired       State = "retired"        // it has been without consumers for long
 	CaughtUp      State = "caught-up"      // no record waits
+	Unknown       State = "unknown"        // no record is known to wait, but some may
 	Paused        State = "paused"         // it has no members, and its next commit is not due
 	Mirrored      State = "mirrored"       // it has no members, and reads a mirror's copy
 	Advancing     State = "advancing"      // records wait, and its next commit is not due
@@ -40,8 +41,8 @@ const (
 )
 
 // byHarm lists the states, the most harmful last.
-var byHarm = []State{Unsubscribed, Retired, CaughtUp, Mirrored, Paused, Advancing, HeldBack, Growing, Overdue, FallingBehind, Stuck,
-	Expiring, LosingRecords}
+var byHarm = []State{Unsubscribed, Retired, CaughtUp, Unknown, Mirrored, Paused, Advancing, HeldBack, Growing,
+	Overdue, FallingBehind, Stuck, Expiring, LosingRecords}
 
 // Worse returns the more harmful of two states. The empty one is the least.
 func Worse(a, b State) State {
@@ -49,6 +50,14 @@ func Worse(a, b State) State {
 		return b
 	}
 	return a
+}
+
+// Qualified returns Unknown instead of CaughtUp if a lag is unknown. Other states hold either way.
+func (s State) Qualified(hasUnknownLag bool) State {
+	if s == CaughtUp && hasUnknownLag {
+		return Unknown
+	}
+	return s
 }
 
 // IsHarmful reports whether a state is a finding of the doctor.
