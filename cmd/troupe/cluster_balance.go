@@ -97,13 +97,13 @@ func (b *balanceFlags) run(ctx context.Context, client *admin.Client, out io.Wri
 	ctx, stop := signal.NotifyContext(ctx, stopSignals()...)
 	defer stop()
 	began := time.Now()
-	result, err := client.Balance(ctx, options, b.showProgress(out))
+	result, err := client.ApplyBalance(ctx, plan, options, b.showProgress(out))
 	switch {
 	case err == nil && result.Moves > 0:
 		b.printf(out, "done: %s moved and %s copied in %s\n", text.Plural(result.Done, "partition"), text.Bytes(result.Copied),
 			text.Duration(time.Since(began)))
 	case err == nil:
-	case result.Moves == 0 || errors.Is(err, admin.ErrBalanceAutomatic):
+	case result.Moves == 0 || errors.Is(err, admin.ErrBalanceAutomatic) || errors.Is(err, admin.ErrPlanOutdated):
 		return err
 	default:
 		if ctx.Err() != nil {
@@ -151,6 +151,8 @@ func withBalanceRemedy(err error) error {
 	switch {
 	case errors.Is(err, admin.ErrBalanceAutomatic):
 		return fmt.Errorf("%w: watch it with 'troupe partition list --moving', or set auto.balance.enable=false", err)
+	case errors.Is(err, admin.ErrPlanOutdated):
+		return fmt.Errorf("%w; run the command again for a new plan", err)
 	case errors.Is(err, admin.ErrUnsettled):
 		return fmt.Errorf("%w: see 'troupe doctor' and 'troupe partition list --moving', and try again", err)
 	case errors.Is(err, admin.ErrNotReported):

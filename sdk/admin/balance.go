@@ -36,9 +36,9 @@ const (
 	firstCheckInterval = time.Second
 )
 
-// Balance carries out the plan of [Client.PlanBalance], a few moves at a time and under a throttle,
-// and plans again at its end. It also finishes the moves that an earlier balance has left. progress
-// may be nil.
+// Balance makes a plan like [Client.PlanBalance] and carries it out, a few moves at a time and
+// under a throttle. It plans again at its end. It also finishes the moves that an earlier balance
+// has left. progress may be nil.
 //
 // It is refused with [ErrUnsettled] while a node is down, a replica is out of sync, or other moves
 // are in progress; if that happens later, it pauses. After an error the moves in progress continue,
@@ -46,6 +46,21 @@ const (
 // cluster besides the rights for a plan.
 func (c *Client) Balance(ctx context.Context, options BalanceOptions, progress func(BalanceProgress)) (BalanceProgress, error) {
 	b := &balancer{client: c, options: options, report: progress}
+	err := b.run(ctx)
+	return b.progress, err
+}
+
+// ApplyBalance is [Client.Balance] for a plan from [Client.PlanBalance]. It starts no other moves.
+//
+// It skips a move whose partition has other replicas by now, and all remaining moves if the nodes
+// have changed. It then returns [ErrPlanOutdated] after the other moves have ended. A deleted topic
+// is no error.
+func (c *Client) ApplyBalance(ctx context.Context, plan *BalancePlan, options BalanceOptions,
+	progress func(BalanceProgress)) (BalanceProgress, error) {
+	if plan == nil {
+		return BalanceProgress{}, errors.New("there is no plan to apply")
+	}
+	b := &balancer{client: c, options: options, report: progress, given: plan}
 	err := b.run(ctx)
 	return b.progress, err
 }

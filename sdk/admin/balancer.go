@@ -34,6 +34,8 @@ type balancer struct {
 	client  *Client
 	options BalanceOptions
 	report  func(BalanceProgress)
+	// given is the only plan to carry out; nil if the balancer makes its own plans.
+	given *BalancePlan
 	// isAutomatic is set if it runs for auto.balance.enable.
 	isAutomatic bool
 	// interval is auto.balance.interval.ms, once a step has read it.
@@ -159,6 +161,9 @@ func (b *balancer) planAgain(ctx context.Context, state *balanceState) (isDone b
 	if b.progress.Moves > 0 && b.report != nil {
 		b.report(b.progress)
 	}
+	if b.given != nil {
+		return b.queueGiven(state)
+	}
 	if nodes := state.takingReplicas(); !slices.Equal(b.nodes, nodes) {
 		b.nodes = nodes
 		b.plans = 0
@@ -182,6 +187,31 @@ func (b *balancer) planAgain(ctx context.Context, state *balanceState) (isDone b
 	b.progress.Moves += len(plan.Moves)
 	b.progress.Bytes += plan.Bytes
 	return false, nil
+}
+
+// queueGiven is planAgain for a given plan. Later calls repeat the moves that have not taken
+// effect, as after a lost request.
+func (b *balancer) queueGiven(state *balanceState) (isDone bool, err error) {
+	b.nodes = state.takingReplicas()
+	hasSameNodes := slices.EqualFunc(b.given.Nodes, b.nodes, func(n NodeBalance, id int32) bool { return n.ID == id })
+	skipped := 0
+	for _, m := range b.given.Moves {
+		s := state.partition(m.key())
+		switch {
+		case s == nil, b.plans > 0 && slices.Equal(s.Replicas, m.Replicas):
+		case hasSameNodes && m.fits(*s) && b.plans < plansMax:
+			b.waiting = append(b.waiting, m)
+			b.progress.Moves++
+			b.progress.Bytes += m.Bytes
+		case !slices.Equal(s.Replicas, m.Replicas):
+			skipped++
+		}
+	}
+	b.plans++
+	if len(b.waiting) == 0 && skipped > 0 {
+		return true, fmt.Errorf("%w: %d of %d moves were not made", ErrPlanOutdated, skipped, len(b.given.Moves))
+	}
+	return len(b.waiting) == 0, nil
 }
 
 // adoptMoves takes over the moves that an earlier balance has started.

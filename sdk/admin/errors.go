@@ -18,6 +18,7 @@ var (
 
 	ErrUnsettled        = errors.New("the cluster is not at rest")
 	ErrBalanceAutomatic = errors.New("the cluster balances itself")
+	ErrPlanOutdated     = errors.New("the cluster has changed since the plan")
 
 	ErrUnknownGroup      = errors.New("there is no such group")
 	ErrGroupType         = errors.New("the group is of another type")

@@ -52,15 +52,17 @@ func TestCommand(t *testing.T) {
 		admin.BalancePlan
 		Result admin.BalanceProgress
 	}
-	began := time.Now()
+	before, began := c.replicas(), time.Now()
 	c.must(json.Unmarshal([]byte(c.expect("admin", "cluster balance --throttle 512KiB --json", 0)), &done))
-	// The balance plans again after the preview. Newer traffic figures can change the moves of
-	// leaders, but not the eight copies.
+	c.awaitReplicas(before, done.Moves)
 	result := done.Result
 	isComplete := result.Done == result.Moves && result.Done >= 8 && result.Copied >= max(done.Bytes, 2<<20)
 	// A quota saves up for a second, and the last batch is a debt.
 	if took := time.Since(began); took < 1500*time.Millisecond || !isComplete {
 		t.Errorf("after %v: %+v", took, done)
+	}
+	if result.Moves != len(done.Moves) {
+		t.Errorf("%d moves were printed and %d made", len(done.Moves), result.Moves)
 	}
 	c.awaitEven(true)
 	c.expect("admin", "cluster balance", 0, "the cluster is balanced")
