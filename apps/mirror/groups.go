@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// restoreInterval is how often offsets are copied again that have expired here.
+	// restoreInterval is how often offsets are copied again that are missing here.
 	restoreInterval = time.Minute
 	// commitsAtOnce limits the groups that are committed at the same time.
 	commitsAtOnce = 16

@@ -15,7 +15,7 @@ type offset struct {
 	metadata    string
 	topicID     message.TopicID // zero: not known
 	commitTime  int64           // milliseconds
-	expireTime  int64           // milliseconds; 0: the general retention applies
+	expireTime  int64           // milliseconds; 0: the general retention applies; see copiedExpiry
 	order       int64           // position among all commits: the later of two wins
 	// checkedEpoch is the last unclean election after which the offset was compared with the log. It
 	// is not stored.
@@ -69,6 +69,9 @@ func (g *Groups) storeOffsets(now time.Time, m *message.CommitOffsets, stale fun
 		is := g.newOffset(now, &m.Offsets[i])
 		if m.Retention > 0 {
 			is.expireTime = is.commitTime + m.Retention.Milliseconds()
+		}
+		if m.Expected != nil && g.followsSource(o.name, c.Topic) { // a mirror's commits are conditional
+			is.expireTime = copiedExpiry
 		}
 		o.setOffset(c.Topic, c.Partition, is)
 		g.addRecord(offsetRecord(o.name, c.Topic, c.Partition, &is))
@@ -265,7 +268,11 @@ func (g *Groups) expireOffsets(now time.Time) {
 	for _, o := range g.sorted() {
 		for _, topic := range o.offsetTopics() {
 			for _, p := range o.offsetPartitions(topic) {
-				if at := o.offsets[topic][p]; !g.offsetExpiry(o, topic, at).After(now) && g.txns.unstable[groupPartition{o.name, topic, p}] == 0 {
+				if g.txns.unstable[groupPartition{o.name, topic, p}] > 0 {
+					continue
+				}
+				g.updateCopyMark(now, o, topic, p)
+				if !g.offsetExpiry(o, topic, o.offsets[topic][p]).After(now) {
 					g.dropOffset(o, topic, p)
 				}
 			}
@@ -290,6 +297,9 @@ func (g *Groups) offsetExpiry(o *Group, topic string, is offset) time.Time {
 	case o.state == empty:
 	case o.protocolType != consumerProtocol, o.state != stable, o.subscribes(topic):
 		return from.Add(1 << 62)
+	}
+	if promoted := is.expireTime - copiedExpiry; promoted > 0 {
+		return time.UnixMilli(max(from.UnixMilli(), promoted)).Add(g.settings.Retention)
 	}
 	if is.expireTime != 0 {
 		return time.UnixMilli(is.expireTime)

@@ -1,0 +1,50 @@
+package group
+
+import (
+	"slices"
+	"time"
+)
+
+// copiedExpiry is the expireTime that marks an offset as a mirror's copy: the start of the year
+// 9999, which no client's retention reaches. Only the source deletes such an offset.
+//
+// After the promotion, the time at which the retention starts is added to the mark. commitTime
+// cannot carry that time, because checkOffset compares it with unclean elections. Older releases
+// read both marks as a long retention.
+const copiedExpiry = 253_370_764_800_000
+
+// followsSource reports whether a mirror maintains a group's offsets in a topic. That ends with the
+// promotion of either.
+func (g *Groups) followsSource(group, topic string) bool {
+	if g.image == nil {
+		return false
+	}
+	t := g.image.Topic(topic)
+	if t == nil || !t.IsMirrored() {
+		return false
+	}
+	m := g.image.Mirror(t.Mirror.Mirror)
+	if m == nil {
+		return false
+	}
+	_, isCopied := slices.BinarySearch(m.CopiedGroups, group)
+	_, hasMoved := slices.BinarySearch(m.MovedGroups, group)
+	return isCopied && !hasMoved
+}
+
+// updateCopyMark marks an offset that follows the source, such as a copy by an older release. It
+// starts the retention of a marked offset that no longer does.
+//
+// No transaction may be open on the offset, because the new record would win over it in a replay.
+func (g *Groups) updateCopyMark(now time.Time, o *Group, topic string, partition int32) {
+	is, isCopy := o.offsets[topic][partition], g.followsSource(o.name, topic)
+	if isCopy == (is.expireTime == copiedExpiry) {
+		return
+	}
+	is.expireTime = copiedExpiry
+	if !isCopy {
+		is.expireTime += now.UnixMilli()
+	}
+	o.setOffset(topic, partition, is)
+	g.addRecord(offsetRecord(o.name, topic, partition, &is))
+}
