@@ -104,7 +104,7 @@ func TestTopics(t *testing.T) {
 func topicsPages(t *testing.T, n *node) {
 	tab := n.openAs(t, administrator)
 	tab.Visit("topics")
-	tab.Expect("Healthy\t4\t1\t52", "10\t10 h\t7 d")
+	tab.Expect("Healthy\t4\t1\t52", "10\nup to 9 more without a commit\n\t10 h\t7 d")
 	tab.ExpectNot("__consumer_offsets")
 	tab.Follow("Show internal topics")
 	tab.Expect("__consumer_offsets")
