@@ -110,7 +110,8 @@ func (s swarm) addNATS(r *rand.Rand) {
 	s.Broker["nats.listener"] = "127.0.0.1:4222"
 	kinds := []workload.Kind{workload.Bucket, workload.Deleter, workload.Mirrorer}
 	for _, kind := range []workload.Kind{workload.Streamer, kinds[r.IntN(len(kinds))]} {
-		s.Clients = append(s.Clients, workload.Spec{Name: string(kind), Kind: kind, PaceMillis: 400, Copies: s.replicas()})
+		s.Clients = append(s.Clients,
+			workload.Spec{Name: string(kind), Kind: kind, PaceMillis: 400, Copies: s.replicas()})
 	}
 }
 
@@ -168,7 +169,7 @@ func (s swarm) addPlainTopic(r *rand.Rand) {
 	}
 }
 
-// addPassingFaults adds a mix of the faults of nodes and links, and the faults of other ingredients.
+// addPassingFaults adds faults of nodes and links, and the faults of other ingredients.
 func (s swarm) addPassingFaults(r *rand.Rand) {
 	mixes := slices.Concat(clusterFaultMixes[1:], networkFaultMixes, diskLossMixes)
 	mix := slices.Concat(mixes[r.IntN(len(mixes))], []FaultKind{Throttle, ProxyDrop})
@@ -191,8 +192,8 @@ func (s swarm) addPassingFaults(r *rand.Rand) {
 	}
 }
 
-// addFileLoss takes a file from a replica in half of the clusters that keep their disks. That happens
-// late, when the logs have several segments.
+// addFileLoss takes a file from a replica in half of the clusters that keep their disks. That
+// happens late, when the logs have several segments.
 func (s swarm) addFileLoss(r *rand.Rand) {
 	if s.Nodes >= 3 && !s.hasFault(Wipe, Replace) && r.IntN(2) == 0 {
 		s.Faults = append(s.Faults, Fault{Kind: fileLosses[r.IntN(len(fileLosses))], Path: pick(r, "", ".log", ".log"),

@@ -13,7 +13,8 @@ func ingredientsOf(s *Scenario) (m Mix) {
 	for ingredient, has := range map[Mix]bool{
 		WithRacks: s.Racks != nil, WithTiers: s.hasStore(), WithCompaction: s.Broker["log.cleaner.backoff.ms"] != "",
 		WithTransactions: s.hasClient(workload.Source), WithQueues: s.hasClient(workload.Worker),
-		WithNATS: s.hasClient(workload.Streamer), WithPassingFaults: len(s.Faults) > 0, WithLastingFault: s.Lasting != nil,
+		WithNATS: s.hasClient(workload.Streamer), WithPassingFaults: len(s.Faults) > 0,
+		WithLastingFault: s.Lasting != nil,
 	} {
 		if has {
 			m |= ingredient
@@ -52,7 +53,8 @@ func TestForcedIngredientsAreCombined(t *testing.T) {
 func TestSwarm(t *testing.T) {
 	for seed := range long.Sample(t, uint64(10), 2) {
 		s := Share{Swarm: true}.Draw(seed)
-		if first, twin := Run(s, Options{}), Run(s.clone(), Options{}); first.Violation != nil || first.Hash != twin.Hash {
+		first, twin := Run(s, Options{}), Run(s.clone(), Options{})
+		if first.Violation != nil || first.Hash != twin.Hash {
 			t.Errorf("seed %d: hashes %x and %x: %v", seed, first.Hash, twin.Hash, first.Violation)
 		}
 	}

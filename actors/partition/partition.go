@@ -97,8 +97,8 @@ type activity struct {
 	truncation truncation
 	// setAside copies committed records before they are truncated.
 	setAside setAside
-	// proof is this leader's check of its whole log; nil if no follower has asked for it.
-	proof *logProof
+	// proof is this leader's check of its whole log, for a damaged follower.
+	proof logProof
 	// tiers is the state of this leader towards the object store.
 	tiers tiers
 
@@ -185,7 +185,9 @@ func (p *Partition) Receive(c stage.Context) {
 		return
 	}
 	p.dispatch(c)
-	recopier{p}.finish(c)
+	if p.phase == open && p.log.HasDamagedCopy() && p.replica.InSync() && p.replica.HasCaughtUp() {
+		p.localLog().deleteDamagedCopy(c)
+	}
 	if p.carried.unproven {
 		p.advanceComparison(c)
 	}
@@ -359,9 +361,17 @@ func (p *Partition) receiveRepair(c stage.Context) {
 	case *logview.Damaged:
 		p.handleRequest(c, request{message: m})
 	case *checkDamage:
-		recopier{p}.checkDamage(c)
+		if p.phase == open && p.repairs.forgetAbsent(p.localLog()) {
+			p.damageFound(c)
+		}
+		if p.repairs.escalate(c, p.localLog(), &p.replica, p.removal()) {
+			p.resignLeadership(c, damagedLeaderEvent, &p.repairs.damaged[0])
+		}
+		p.fetch(c)
 	case *logProved:
-		recopier{p}.proved(c, m)
+		if damaged := p.proof.proved(c, p.localLog(), m); len(damaged) > 0 {
+			p.damageFound(c, damaged...)
+		}
 	case *damagedCopyDeleted:
 		if m.err != nil {
 			c.Log().Warn("damaged copy of a log not deleted", "topic", p.replica.Leadership().TopicName, "err", m.err)
@@ -533,7 +543,7 @@ func (p *Partition) requestFailed(c stage.Context) {
 	case p.tiers.awaits(id):
 		p.receiveTier(c)
 	case id == p.repairs.recopy.request:
-		recopier{p}.answered(c, message.RequestTimedOut)
+		p.repairFetched(c, &message.RepairFetched{Code: message.RequestTimedOut})
 	case id == p.repairs.request:
 		p.repairs.retryLater(c, p.carried.FetchBackoffMax)
 	case p.quotas.failed(c, p.carried.FetchBackoffMax):
@@ -564,7 +574,7 @@ func (p *Partition) setLeadership(c stage.Context, m *message.Leadership) {
 		p.followers.patienceRuns = false
 		p.repairs.request = 0
 		p.repairs.recopy.reset()
-		p.proof = nil
+		p.proof = logProof{}
 		p.doubtfulTxns = doubtfulTxns{}
 		p.compaction.freshCopies = nil
 		p.quotas[message.FollowerReplicationQuota] = quotaRequest{}

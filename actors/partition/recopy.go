@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/partition/removal"
+	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/logview"
 )
@@ -53,32 +55,26 @@ func (r *recopy) watch(c stage.Context, l localLog, damaged []logview.Damaged) {
 // reset gives up the present attempt.
 func (r *recopy) reset() { *r = recopy{scheduled: r.scheduled} }
 
-// recopier is a Partition that gets rid of its damage, or helps a follower to.
-type recopier struct{ *Partition }
-
-func (p recopier) checkDamage(c stage.Context) {
-	r, l := &p.repairs.recopy, p.localLog()
-	r.scheduled = false
-	if l.open && p.repairs.forgetAbsent(l) {
-		p.publish(c)
-		p.repairs.fetch(c, l)
-	}
-	r.watch(c, l, p.repairs.damaged)
+// escalate deals with damage that stays. A follower asks to start over. For a leader it reports
+// whether another replica should lead.
+func (r *repairs) escalate(c stage.Context, l localLog, state *replica.Replica, may removal.State) (resigns bool) {
+	k := &r.recopy
+	k.scheduled = false
+	k.watch(c, l, r.damaged)
 	switch {
-	case len(p.repairs.damaged) == 0:
-		r.reset()
-		p.fetch(c)
+	case len(r.damaged) == 0:
+		k.reset()
 	case !l.open:
-	case r.checks < repairChecks && !r.isLeaving && !slices.ContainsFunc(p.repairs.damaged, isMissing):
-		r.checks++
-	case p.replica.Leads():
-		if p.repairs.handOvers.resigns(c, l, &p.replica) {
-			p.resignLeadership(c, damagedLeaderEvent, &p.repairs.damaged[0])
-		}
+	case k.checks < repairChecks && !k.isLeaving && !slices.ContainsFunc(r.damaged, isMissing):
+		k.checks++
+	case state.Leads():
+		return r.handOvers.resigns(c, l, state)
 	// Only a log that agrees with the leader's has no records of its own.
-	case r.request == 0 && l.shared >= 0 && !p.removal().MustSetAsideLog():
-		r.request = c.Ask(p.leaderAddress(), &message.RepairFetch{LeaderEpoch: l.leadership.LeaderEpoch}, repairTimeout)
+	case k.request == 0 && l.shared >= 0 && !may.MustSetAsideLog():
+		leader := message.PartitionAt(l.leadership.Leader, l.carried.ID)
+		k.request = c.Ask(leader, &message.RepairFetch{LeaderEpoch: l.leadership.LeaderEpoch}, repairTimeout)
 	}
+	return false
 }
 
 // recopyRefusals has the reasons of refusals that can last.
@@ -87,30 +83,27 @@ var recopyRefusals = map[message.Code]string{
 	message.NotEnoughReplicas: "min.insync.replicas or min.insync.racks needs this replica",
 }
 
-// answered takes the leader's answer to the request to start over.
-func (p recopier) answered(c stage.Context, code message.Code) {
-	r := &p.repairs.recopy
+// answered takes the leader's answer, and reports whether the log is emptied now.
+func (r *recopy) answered(c stage.Context, l localLog, f *fetcher, code message.Code) (startsOver bool) {
 	r.request = 0
-	where := []any{"topic", p.replica.Leadership().TopicName, "partition", p.carried.ID.Index}
+	where := []any{"topic", l.leadership.TopicName, "partition", l.carried.ID.Index}
 	switch {
-	case p.phase != open || (code != message.OK && code != message.ReplicaNotAvailable):
+	case !l.open || (code != message.OK && code != message.ReplicaNotAvailable):
 		if reason := recopyRefusals[code]; reason != "" && code != r.refusal {
 			r.refusal = code
 			c.Log().Warn("damaged log not copied anew; it is tried again", append(where, "reason", reason)...)
 		}
 		r.isLeaving = false
-		p.fetch(c)
 	case !r.isLeaving:
 		r.isLeaving = true
-		p.fetcher.ended(c, 0)
+		f.ended(c, 0)
 	case code == message.OK:
 		c.Log().Warn("damaged log set aside: it is copied anew from the leader", where...)
 		r.reset()
-		p.carried.recopyEpoch = p.replica.Leadership().LeaderEpoch
-		t := emptyAt(0) // the leader's next answer has the start
-		t.isDamaged = true
-		p.truncate(c, t)
+		l.carried.recopyEpoch = l.leadership.LeaderEpoch
+		return true
 	}
+	return false
 }
 
 // deleteDamagedCopy deletes the segments that were set aside, if there are any. After an unclean
@@ -124,10 +117,3 @@ func (l localLog) deleteDamagedCopy(c stage.Context) {
 
 // damagedCopyDeleted is the result of deleting those segments off the actor.
 type damagedCopyDeleted struct{ err error }
-
-// finish deletes the old segments once the new copy has everything that is committed.
-func (p recopier) finish(c stage.Context) {
-	if r := &p.replica; p.phase == open && p.log.HasDamagedCopy() && r.InSync() && r.HasCaughtUp() {
-		p.localLog().deleteDamagedCopy(c)
-	}
-}

@@ -283,7 +283,11 @@ func (p *Partition) damageFound(c stage.Context, found ...logview.Damaged) {
 func (p *Partition) repairFetched(c stage.Context, m *message.RepairFetched) {
 	r, l := &p.repairs, p.localLog()
 	if r.recopy.request != 0 && c.Answers() == r.recopy.request {
-		recopier{p}.answered(c, m.Code)
+		if r.recopy.answered(c, l, &p.fetcher, m.Code) { // the leader's next answer has the start
+			p.truncate(c, truncation{Truncation: removal.Truncation{Fully: true}, isDamaged: true})
+		} else {
+			p.fetch(c)
+		}
 		return
 	}
 	if !r.fetched(c, l, m) {

@@ -1,19 +1,22 @@
 package partition
 
 import (
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
-// logProof is a leader's check of all its committed records, before a follower gives up its own. The
-// follower may have the only intact copy of a range whose damage no reader has met here.
+// logProof is a leader's check of all its committed records, before a follower gives up its own.
+// The follower may have the only intact copy of a range whose damage no reader has met here.
 type logProof struct {
 	// The offsets from next up to end are still to be read.
 	next, end int64
-	running   bool
+	// reading is the result that is awaited; nil if no part is being read.
+	reading *logProved
 	// readAt is when the last part was read.
 	readAt time.Time
 }
@@ -22,17 +25,14 @@ type logProof struct {
 const proofLifetime = time.Minute
 
 // logProved is the result of reading a part of the log off the actor.
-type logProved struct {
-	scrubbed
-	of *logProof
-}
+type logProved scrubbed
 
 // advance reads the next part, and reports whether none is left.
 func (k *logProof) advance(c stage.Context, l localLog) (isComplete bool) {
 	from, end := max(k.next, l.Start()), min(k.end, l.End())
-	if from < end && !k.running {
-		k.running = true
-		v, result := l.View(logview.Bounds{}), &logProved{of: k}
+	if from < end && k.reading == nil {
+		v, result := l.View(logview.Bounds{}), &logProved{}
+		k.reading = result
 		c.Offload(scrubCost, func() any {
 			result.damaged, result.next, result.err = scrubRange(v, from, end)
 			return result
@@ -41,51 +41,44 @@ func (k *logProof) advance(c stage.Context, l localLog) (isComplete bool) {
 	return from >= end
 }
 
-// proved goes on with the proof. After an error the follower's next request does.
-func (p recopier) proved(c stage.Context, m *logProved) {
-	m.of.running = false
-	switch {
-	case m.of != p.proof || p.phase != open || m.err != nil:
-	case len(m.damaged) > 0 && m.damaged[len(m.damaged)-1].Next > m.damaged[0].First:
-		p.damageFound(c, m.damaged...)
-	case m.next > p.proof.next:
-		p.proof.next = m.next
-		p.proof.readAt = c.Now()
-		p.proof.advance(c, p.localLog())
+// proved goes on with the proof, or returns the damage that it has found. After an error the
+// follower's next request goes on.
+func (k *logProof) proved(c stage.Context, l localLog, m *logProved) []logview.Damaged {
+	if m != k.reading {
+		return nil
 	}
+	k.reading = nil
+	switch {
+	case !l.open || m.err != nil:
+	case slices.ContainsFunc(m.damaged, func(d logview.Damaged) bool { return d.First < d.Next }):
+		return m.damaged
+	case m.next > k.next:
+		k.next = m.next
+		k.readAt = c.Now()
+		k.advance(c, l)
+	}
+	return nil
 }
 
-// release decides whether a follower may empty its log: see replica.Replica.Release.
-func (p recopier) release(c stage.Context, node message.NodeID, leaderEpoch int32) message.Code {
-	l := p.localLog()
-	switch code := p.replica.CheckFollower(node, leaderEpoch); {
-	case code != message.OK:
-		return message.NotLeaderOrFollower
-	case len(p.repairs.damaged) > 0:
-		return message.CorruptMessage
-	case p.tierLog().hasGap(): // the follower may have the only copy of older records
-		return message.OffsetNotAvailable
-	case l.shared < 0 || p.replica.Unproven() || p.replica.Resigned():
-		return message.OffsetNotAvailable
-	}
+// release decides whether a follower of an undamaged leader may empty its log. ReplicaNotAvailable
+// means that it has to leave the ISR first.
+func (k *logProof) release(c stage.Context, l localLog, r *replica.Replica, node message.NodeID) message.Code {
 	spansRacks := func(nodes []message.NodeID) bool {
 		img := nodeImage(c)
 		return img != nil && img.SpansRacks(nodes, int(l.leadership.Config.MinInsyncRacks))
 	}
-	if !p.replica.CanSpare(node, spansRacks) {
+	switch {
+	case l.shared < 0 || r.Unproven() || r.Resigned():
+		return message.OffsetNotAvailable
+	case !r.CanSpare(node, spansRacks):
 		return message.NotEnoughReplicas
+	case c.Now().Sub(k.readAt).Abs() > proofLifetime:
+		*k = logProof{end: l.shared, readAt: c.Now()}
 	}
-	p.usedSinceSweep = true
-	if p.proof == nil || c.Now().Sub(p.proof.readAt).Abs() > proofLifetime {
-		p.proof = &logProof{end: l.shared, readAt: c.Now()}
-	}
-	if !p.proof.advance(c, l) {
+	if !k.advance(c, l) {
 		return message.OffsetNotAvailable
 	}
-	isReleased := p.replica.Release(node)
-	p.followers.releaseUnknownProgress(c, &p.replica)
-	p.proposeISR(c)
-	if !isReleased {
+	if !r.Release(node) {
 		return message.ReplicaNotAvailable
 	}
 	return message.OK

@@ -14,7 +14,20 @@ import (
 // serveRepair reads the records that another replica has lost.
 func (p *Partition) serveRepair(c stage.Context, from stage.Caller, m *message.RepairFetch) {
 	if m.Next == 0 {
-		c.Answer(from, &message.RepairFetched{Code: recopier{p}.release(c, from.Address.Node, m.LeaderEpoch)})
+		answer := &message.RepairFetched{Code: message.NotLeaderOrFollower}
+		switch node := from.Address.Node; {
+		case p.replica.CheckFollower(node, m.LeaderEpoch) != message.OK:
+		case len(p.repairs.damaged) > 0:
+			answer.Code = message.CorruptMessage
+		case p.tierLog().hasGap(): // the follower may have the only copy of older records
+			answer.Code = message.OffsetNotAvailable
+		default:
+			p.usedSinceSweep = true
+			answer.Code = p.proof.release(c, p.localLog(), &p.replica, node)
+			p.followers.releaseUnknownProgress(c, &p.replica)
+			p.proposeISR(c)
+		}
+		c.Answer(from, answer)
 		return
 	}
 	code := message.OK

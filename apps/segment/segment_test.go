@@ -94,7 +94,8 @@ func TestVerifyFindsALostSegment(t *testing.T) {
 			t.Fatal(err)
 		}
 		r, err := Verify(files, all[0], 8, 1<<20)
-		if got := strings.Join(r.Damage, ""); err != nil || (got == "") != (c.lacks == "") || !strings.Contains(got, c.lacks) {
+		got := strings.Join(r.Damage, "")
+		if err != nil || (got == "") != (c.lacks == "") || !strings.Contains(got, c.lacks) {
 			t.Errorf("%+v: the damage is %q, and the error %v", c, got, err)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 // A log's segments form a chain: each ends at the offset in the name of the next, and the file
 // "start" has the offset of the first. That holds in compacted logs too, and in the logs of every
-// release: see segmentBaseFor and Compaction.filter. So a lost or shortened segment breaks the chain.
+// release: see segmentBaseFor and Compaction.filter. So a lost or shortened segment breaks it.
 
 // farGap is the least distance that segmentBaseFor leaves between two segments. It allows for the
 // offsets of the largest batch.

@@ -108,7 +108,7 @@ func (c *cluster) awaitWholeLeader(n int32) {
 	})
 	c.awaitInSync()
 	wait.Until(c.t, patience, "an election", func() bool {
-		_ = broker.Command(c.t, "partition", "elect", "--all", "-b", c.Node(1).Addr).Run() // the leader shows the result
+		_ = broker.Command(c.t, "partition", "elect", "--all", "-b", c.Node(1).Addr).Run()
 		leaders, _, err := broker.Topic(c.t.Context(), client, "orders")
 		return err == nil && leaders[0] == n
 	})

@@ -6,8 +6,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
-// CanSpare reports whether writes go on without a follower. spansRacks reports whether some replicas
-// meet min.insync.racks.
+// CanSpare reports whether writes go on without a follower. spansRacks reports whether some
+// replicas meet min.insync.racks.
 func (r *Replica) CanSpare(node message.NodeID, spansRacks func([]message.NodeID) bool) bool {
 	rest := except(r.leadership.ISR, node)
 	return len(rest) >= int(r.leadership.Config.MinInsyncReplicas) && spansRacks(rest)
