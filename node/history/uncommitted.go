@@ -55,7 +55,7 @@ func (at *position) startCounting() {
 // hasUnknownLag reports whether more records may wait than the lag shows.
 func (at *position) hasUnknownLag() bool {
 	p := at.partition
-	return !p.isCurrent || at.offset < 0 && min(at.countedFrom, p.ends.End()) > p.start
+	return !p.isCurrent || (at.offset < 0 && min(at.countedFrom, p.ends.End()) > p.start)
 }
 
 // resumeCounting gives the positions of a new meter the countedFrom of the last measurement.
