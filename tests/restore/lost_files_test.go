@@ -46,15 +46,20 @@ func loseEachFile(t *testing.T, lose func(path string) error) {
 		c.produce()
 		return c.filesByKind(3)["topics/cleaned"] != ""
 	})
-	c.stop(3)
-	kinds := slices.Sorted(maps.Keys(c.filesByKind(3)))
-	node.Start()
-	for _, kind := range kinds {
+	tried := map[string]bool{}
+	for {
 		c.produce()
 		c.awaitDurable(3, int64(c.produced))
 		c.stop(3)
+		files := c.filesByKind(3) // some kinds come and go
+		maps.DeleteFunc(files, func(kind, _ string) bool { return tried[kind] })
+		if len(files) == 0 {
+			break
+		}
+		kind := slices.Min(slices.Collect(maps.Keys(files)))
+		tried[kind] = true
 		t.Log(kind)
-		c.must(lose(c.filesByKind(3)[kind]))
+		c.must(lose(files[kind]))
 		logged := len(node.Log())
 		if err := node.TryStart(); err != nil {
 			code, lines := node.Wait(), strings.Split(strings.TrimSpace(node.Log()[logged:]), "\n")
@@ -67,6 +72,9 @@ func loseEachFile(t *testing.T, lose func(path string) error) {
 		}
 		c.awaitWholeLeader(3)
 		c.wantRecords(c.produced)
+	}
+	if len(tried) < 15 {
+		t.Errorf("only these kinds were found: %v", tried)
 	}
 	if !strings.Contains(node.Log(), "copied anew from the leader") {
 		t.Error("no log was copied anew")
