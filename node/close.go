@@ -139,6 +139,8 @@ const peerCheckInterval = 50 * time.Millisecond
 func Rest(s stage.Stage) error {
 	img, _ := s.Published(message.BrokerAt(s.Node())).(*image.Image)
 	s.Stop(message.BrokerAt(s.Node()))
+	// The broker actor saves the watermarks from the partitions' views, so it has to end first.
+	ask(s, message.BrokerAt(s.Node()), &message.AwaitServing{}, closeTimeout)
 	stopPartitions(s, img)
 	s.Stop(message.ControllerAt(s.Node()))
 	// The answer is Down once the controller has closed its log.

@@ -415,13 +415,15 @@ func (n *Node) BeginShutdown(timeout time.Duration, done func(error)) {
 	n.world.After(timeout, func() { end(fmt.Errorf("node %d did not shut down within %v", n.ID, timeout)) })
 	n.world.Net.Close(n.ID, false)
 	s.Stop(message.BrokerAt(n.ID))
-	n.stopReplicas(s, timeout, func() {
+	closeDisk := func() {
 		s.Ask(message.DiskAt(n.ID), &message.CloseDisk{}, timeout, func(answer any) {
 			if flushed, ok := answer.(*message.DiskClosed); ok {
 				end(flushed.Err)
 			}
 		})
-	})
+	}
+	// As in node.Rest, the broker actor saves the watermarks before the replicas end.
+	s.Ask(message.BrokerAt(n.ID), &message.AwaitServing{}, timeout, func(any) { n.stopReplicas(s, timeout, closeDisk) })
 }
 
 // stopReplicas calls done when every replica and the controller have ended. A request that arrives
