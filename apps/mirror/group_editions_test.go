@@ -19,7 +19,10 @@ import (
 type sourceAtLevel4 struct{ levelErr error }
 
 func (s sourceAtLevel4) Request(_ context.Context, q kmsg.Request) (kmsg.Response, error) {
-	if _, asksLevel := q.(*kmsg.ApiVersionsRequest); asksLevel {
+	if versions, asksLevel := q.(*kmsg.ApiVersionsRequest); asksLevel {
+		if versions.ClientSoftwareName == "" {
+			return &kmsg.ApiVersionsResponse{ErrorCode: int16(message.InvalidRequest)}, nil
+		}
 		features := []kmsg.ApiVersionsResponseFinalizedFeature{{Name: "troupe.version", MaxVersionLevel: 4}}
 		return &kmsg.ApiVersionsResponse{FinalizedFeatures: features}, s.levelErr
 	}
