@@ -152,7 +152,7 @@ func (c *copier) copyNext() {
 		c.chain.CheckVisible(c.partition, f.numbers)
 		if len(f.numbers) == 0 { // nothing is committed yet
 			c.offsets[c.partition] = f.next
-			c.schedule(c.spec.PaceMillis, c.afterTxn)
+			c.scheduleFetch(f.hasBacklog, c.afterTxn)
 			return
 		}
 		c.copyRecords(f)
@@ -258,6 +258,8 @@ type chainReader struct {
 	// quietSince is since when no record has arrived; -1: one has just arrived.
 	quietSince time.Duration
 	missing    string
+	// hasBacklog: a fetch of this round has left records behind.
+	hasBacklog bool
 }
 
 func newChainReader(w World, h *check.History, s Spec) *chainReader {
@@ -276,7 +278,8 @@ func (c *chainReader) readPartition(i int) {
 	}
 	if i == 2*c.chain.Partitions {
 		c.checkComplete()
-		c.schedule(c.spec.PaceMillis, func() { c.readPartition(0) })
+		c.scheduleFetch(c.hasBacklog, func() { c.readPartition(0) })
+		c.hasBacklog = false
 		return
 	}
 	partition, of, record := i/2, c.input(i/2), c.chain.ReadInput
@@ -289,6 +292,7 @@ func (c *chainReader) readPartition(i int) {
 		if !c.atEnd[of] && i%2 == 0 {
 			c.quietSince = -1
 		}
+		c.hasBacklog = c.hasBacklog || f.hasBacklog
 		c.offsets[of] = f.next
 		c.readPartition(i + 1)
 	})

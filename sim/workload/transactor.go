@@ -80,9 +80,20 @@ func (p *chainClient) restart() {
 }
 
 // schedule calls then after a while, unless the client starts again before.
-func (p *chainClient) schedule(meanMillis int, then func()) {
+func (p *chainClient) schedule(meanMillis int, then func()) { p.scheduleIn(p.pace(meanMillis), then) }
+
+// scheduleFetch lets a steady client work off a backlog without pauses, as a real consumer does.
+func (p *chainClient) scheduleFetch(hasBacklog bool, then func()) {
+	if hasBacklog && p.isSteady() && p.healing {
+		p.scheduleIn(3*time.Millisecond, then)
+	} else {
+		p.schedule(p.spec.PaceMillis, then)
+	}
+}
+
+func (p *chainClient) scheduleIn(pause time.Duration, then func()) {
 	round := p.attempt
-	p.later(p.pace(meanMillis), func() {
+	p.later(pause, func() {
 		if round == p.attempt {
 			then()
 		}
@@ -206,6 +217,8 @@ type committedRecords struct {
 	numbers []int64
 	next    int64
 	atEnd   bool // nothing follows in the log, committed or not
+	// hasBacklog: stable records follow, so a consumer would fetch again at once.
+	hasBacklog bool
 }
 
 // fetchCommitted fetches committed records of a partition from an offset on.
@@ -245,6 +258,7 @@ func decodeCommitted(a *kmsg.FetchResponseTopicPartition, from int64) (f committ
 	next := eachCommitted(a, from, func(b record.Batch) { f.numbers = append(f.numbers, numbersOf(b, from)...) })
 	f.next = next
 	f.atEnd = next >= a.HighWatermark
+	f.hasBacklog = next < a.LastStableOffset
 	return f
 }
 
