@@ -240,13 +240,15 @@ func (t *trial) checkLeftovers() {
 	if !t.runUntil(2*time.Second, func() bool { return connected() == 0 }) {
 		t.fail(check.NothingLeaks, "%d connections are left.", connected())
 	}
-	// Members of a group wait up to 2 s for each other.
+	// Members of a group wait up to 2 s for each other. The actors need not be free at the same time:
+	// between distant racks some heartbeat is always on its way.
+	busy := t.parkingActors()
 	if !t.runUntil(5*time.Second, func() bool {
-		n, _ := t.parkedRequests()
-		return n == 0
+		still := t.parkingActors()
+		busy = slices.DeleteFunc(busy, func(at message.Address) bool { return !slices.Contains(still, at) })
+		return len(busy) == 0
 	}) {
-		n, where := t.parkedRequests()
-		t.fail(check.NothingLeaks, "%d requests are parked, the last at %v.", n, where)
+		t.fail(check.NothingLeaks, "Requests are parked at %v.", busy)
 	}
 	if !t.runUntil(10*time.Second, func() bool { return t.groupMembers() == 0 }) {
 		t.fail(check.SilentMembersGo, "%d members are left.", t.groupMembers())
@@ -258,8 +260,8 @@ func (t *trial) checkLeftovers() {
 	}
 }
 
-// parkedRequests returns how many requests wait inside actors, and the address of one such actor.
-func (t *trial) parkedRequests() (n int, where message.Address) {
+// parkingActors returns the actors in which requests wait.
+func (t *trial) parkingActors() (found []message.Address) {
 	for _, h := range t.members() {
 		for _, at := range h.Stage.Actors() {
 			if p, parks := h.Stage.Actor(at).(message.Parker); parks {
@@ -271,12 +273,12 @@ func (t *trial) parkedRequests() (n int, where message.Address) {
 					more-- // the last WatchLog of a share actor runs into its timeout
 				}
 				if more > 0 {
-					n, where = n+more, at
+					found = append(found, at)
 				}
 			}
 		}
 	}
-	return n, where
+	return found
 }
 
 // groupMembers returns how many members all groups have.
