@@ -94,6 +94,10 @@ func (l *loadResult) read(o log.Options, redo []logsync.JournalEntry, now time.T
 	if err != nil {
 		return err
 	}
+	if l.state.number == 0 {
+		// A node with a stamp has had a term and a vote. As an older copy it cannot vote twice.
+		l.stamps.Stamp = 0
+	}
 	// The process that wrote the files may have ended before their names were durable.
 	if err := o.FS.SyncDir(path.Dir(stateFile)); err != nil {
 		return err

@@ -20,19 +20,21 @@ import (
 
 func TestEachFileDeleted(t *testing.T) { loseEachFile(t, os.Remove) }
 
-func TestEachFileEmptied(t *testing.T) {
-	loseEachFile(t, func(path string) error { return os.Truncate(path, 0) })
+func TestEachFileEmptied(t *testing.T) { loseEachFile(t, emptyFile) }
+
+func TestEachFileShortened(t *testing.T) { loseEachFile(t, halveFile) }
+
+func emptyFile(path string) error { return os.Truncate(path, 0) }
+
+func halveFile(path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	return os.Truncate(path, info.Size()/2)
 }
 
-func TestEachFileShortened(t *testing.T) {
-	loseEachFile(t, func(path string) error {
-		info, err := os.Stat(path)
-		if err != nil {
-			return err
-		}
-		return os.Truncate(path, info.Size()/2)
-	})
-}
+var olderOrDamaged = regexp.MustCompile(`the data directory is an older copy|if a file is damaged`)
 
 // loseEachFile harms one kind of node 3's files after the other. The node must heal, or refuse to
 // start with a remedy that works. It then leads, and must serve every record.
@@ -71,6 +73,9 @@ func loseEachFile(t *testing.T, lose func(path string) error) {
 			node.Start()
 		}
 		c.awaitWholeLeader(3)
+		if kind == "metadata/state" && !olderOrDamaged.MatchString(node.Log()[logged:]) {
+			t.Error("the node has lost its vote, and goes on as the same voter")
+		}
 		c.wantRecords(c.produced)
 	}
 	if len(tried) < 15 {
@@ -101,8 +106,6 @@ func (c *cluster) filesByKind(n int32) map[string]string {
 // awaitWholeLeader waits until a node has a whole log of orders and no damaged copy, and elects it.
 func (c *cluster) awaitWholeLeader(n int32) {
 	c.t.Helper()
-	client := c.NewClient(c.t)
-	defer client.Close()
 	files, err := vfs.OS(c.Node(n).Data)
 	c.must(err)
 	wait.Until(c.t, patience, "a whole log", func() bool {
@@ -114,6 +117,14 @@ func (c *cluster) awaitWholeLeader(n int32) {
 		return err == nil && r.Damage == nil && r.Records == int64(c.produced) &&
 			c.filesByKind(n)["topics/.log.damaged"] == ""
 	})
+	c.elect(n)
+}
+
+// elect waits until the preferred replica of orders leads.
+func (c *cluster) elect(n int32) {
+	c.t.Helper()
+	client := c.NewClient(c.t)
+	defer client.Close()
 	c.awaitInSync()
 	wait.Until(c.t, patience, "an election", func() bool {
 		_ = broker.Command(c.t, "partition", "elect", "--all", "-b", c.Node(1).Addr).Run()
