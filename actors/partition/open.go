@@ -121,7 +121,7 @@ func (p *Partition) openLog(c stage.Context) {
 	r, fs, now := p.recovered, c.FS(), c.Now()
 	options := log.Options{FS: fs, Dir: p.carried.ID.Dir(), RecoveryPoint: r.RecoveryPoint, LogStart: r.LogStart, Suspect: r.Suspect, Reopened: p.reopened,
 		EpochLimit: p.replica.Leadership().LeaderEpoch + 1, Unreadable: p.unreadableBatches(c),
-		Config: logConfig(p.replica.Leadership())}
+		Config: logConfig(p.replica.Leadership()), OnlyReplica: len(p.replica.Leadership().Replicas) == 1}
 	p.recovered = message.Recovered{RecoveryPoint: r.RecoveryPoint, LogStart: r.LogStart}
 	loader := &producers.Loader{Ledger: p.carried.Producers, Now: now}
 	to, pass := p.handover, p.carried.pass

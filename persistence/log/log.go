@@ -49,6 +49,9 @@ type Options struct {
 	// tail that it cut off is already on its way, and must not run at the same time here. Nothing
 	// has to be written again.
 	Reopened bool
+	// OnlyReplica: no leader truncates this log, so it must reach the recovery point even if it has
+	// gaps.
+	OnlyReplica bool
 	// Unreadable has the unreadable batches that an earlier Open has found; nil: none.
 	Unreadable *Unreadable
 	Config     Config

@@ -27,8 +27,8 @@ type Recovery struct {
 	Unsynced []logsync.Syncer
 }
 
-// Open recovers the longest valid prefix. If the directory is missing, the log is empty and starts
-// at opts.LogStart.
+// Open recovers the longest valid prefix. A log without files starts at opts.LogStart, and its
+// offsets up to the recovery point are damage.
 //
 // Of the segments that lie wholly below the recovery point, Open checks only that none is missing
 // or short: a later read finds other damage. It reads the segment that holds the recovery point
@@ -47,10 +47,11 @@ func Open(opts Options, now time.Time) (*Log, Recovery, error) {
 	l.layout.rules = l.config.rules()
 	l.compaction.swap = noSwap
 	r := &recovery{log: l, recoveryPoint: max(opts.RecoveryPoint, 0), minEpoch: anyEpoch, suspect: opts.Suspect, reopened: opts.Reopened, now: now, epochLimit: math.MaxInt32}
+	r.mayEndInGap = l.layout.rules.gaps && (opts.Reopened || !opts.OnlyReplica)
 	if opts.EpochLimit > 0 {
 		r.epochLimit = opts.EpochLimit
 	}
-	if err := r.run(opts.LogStart); err != nil {
+	if err := r.run(max(opts.LogStart, 0)); err != nil {
 		return nil, r.report, fmt.Errorf("opening the log %s: %w", opts.Dir, err)
 	}
 	return l, r.report, nil
@@ -65,6 +66,8 @@ type recovery struct {
 	suspect bool
 	// reopened: this process has had the log open before.
 	reopened bool
+	// mayEndInGap: a truncation may have left the recovery point in a gap after the last batch.
+	mayEndInGap bool
 	// epochLimit is above every leader epoch that can exist.
 	epochLimit int32
 	now        time.Time
@@ -97,7 +100,7 @@ func (r *recovery) run(start int64) error {
 	if err != nil {
 		return err
 	}
-	if found == nil {
+	if found == nil && start >= r.recoveryPoint {
 		r.startEmpty(start)
 		return nil
 	}
@@ -114,11 +117,11 @@ func (r *recovery) run(start int64) error {
 		}
 		found = nil
 	}
-	if len(found) == 0 {
+	if len(found) == 0 && start >= r.recoveryPoint {
 		r.startEmpty(start)
 		return r.syncExisting()
 	}
-	if found[0].base > start {
+	if len(found) == 0 || found[0].base > start {
 		found, err = r.fillMissingFront(found, start)
 		if err != nil {
 			return err
@@ -145,21 +148,25 @@ func (r *recovery) run(start int64) error {
 // fillMissingFront puts an empty segment in the place of the missing first ones, so that a read
 // there returns the damage.
 func (r *recovery) fillMissingFront(found []*segment, start int64) ([]*segment, error) {
-	l, lost := r.log, found[0].base
+	l := r.log
 	seg := newSegment(l.dir, start)
-	seg.bound = lost
+	if len(found) > 0 {
+		seg.bound = found[0].base
+	} else {
+		if err := l.dir.fs.MkdirAll(l.dir.name); err != nil {
+			return nil, err
+		}
+		l.unsynced.parents = true
+	}
 	_, err := seg.log.create()
 	l.unsynced.dir = true
 	return append([]*segment{seg}, found...), err
 }
 
-// startEmpty starts a log without files: it is new, or its files are lost.
+// startEmpty starts a log that has no files and lacks no records.
 func (r *recovery) startEmpty(start int64) {
 	l := r.log
-	if start < r.recoveryPoint {
-		r.report.Quarantine = []logview.Damaged{{File: l.dir.name, First: max(start, 0), Next: r.recoveryPoint, Why: "all files are missing"}}
-	}
-	l.start = max(start, r.recoveryPoint)
+	l.start = start
 	l.end = l.start
 	r.report.Unsynced = l.UnsyncedFiles()
 }
@@ -251,7 +258,7 @@ func (r *recovery) loadSegments(found []*segment) error {
 		if err != nil {
 			return err
 		}
-		if i == 0 && (r.damagedToEnd || l.end < r.recoveryPoint && !l.layout.rules.gaps) {
+		if i == 0 && (r.damagedToEnd || (l.end < r.recoveryPoint && !r.mayEndInGap)) {
 			return r.continueAtRecoveryPoint(found[first+1:])
 		}
 		if !whole {

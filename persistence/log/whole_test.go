@@ -51,6 +51,35 @@ func TestOpenFindsEveryLostSegmentOfACompactedLog(t *testing.T) {
 	}
 }
 
+func TestOpenFindsTheLostEndOfAnOnlyReplica(t *testing.T) {
+	for kept := range 3 {
+		files := vfs.Memory(vfs.MemoryOptions{})
+		o := keyed(files, 1000)
+		l, _ := mustOpen(t, o)
+		newDiary(t, l, 1).write(60)
+		segments, err := l.Segments()
+		err = errors.Join(err, l.Close())
+		for _, lost := range segments[kept:] {
+			err = errors.Join(err, files.Remove(lost.File))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.RecoveryPoint = l.End()
+		o.OnlyReplica = true
+		for range 2 {
+			l, found := mustOpen(t, o)
+			q := found.Quarantine
+			if len(q) != 1 || q[0].First != segments[kept].Base || q[0].Next != o.RecoveryPoint {
+				t.Fatalf("with %d segments left, Open finds %v", kept, q)
+			}
+			if l.Start() != 0 || l.End() != o.RecoveryPoint {
+				t.Fatalf("with %d segments left, the log has the offsets %d to %d", kept, l.Start(), l.End())
+			}
+		}
+	}
+}
+
 func TestADamagedCopyStaysUntilItIsReleased(t *testing.T) {
 	o := keyed(vfs.Memory(vfs.MemoryOptions{}), 1000)
 	l, _ := mustOpen(t, o)
