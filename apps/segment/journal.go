@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/journal"
 	"github.com/troupe-broker/troupe/persistence/log"
 	"github.com/troupe-broker/troupe/persistence/record"
@@ -69,7 +70,7 @@ func (j Journal) ListPartitions(files vfs.FS) ([]Partition, error) {
 		entries := j.logs[folder].Entries
 		first := slices.IndexFunc(entries, func(e journal.EntryRef) bool { return e.Kind == journal.Batch })
 		at, exists := places[folder]
-		if first < 0 || (exists && len(all[at].Segments) > 0) {
+		if first < 0 || j.logs[folder].Partition == message.MetadataLog || (exists && len(all[at].Segments) > 0) {
 			continue
 		}
 		if !exists {

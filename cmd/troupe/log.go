@@ -45,6 +45,7 @@ func (d *dataDirFlags) open(c *cobra.Command, do func(files vfs.FS, all []segmen
 // partitions returns those that the flags select.
 func (d *dataDirFlags) partitions(c *cobra.Command, files vfs.FS, j segment.Journal) ([]segment.Partition, error) {
 	all, err := j.ListPartitions(files)
+	all = withoutDeleted(files, all)
 	if err == nil && c.Flags().Changed("topic") {
 		all, err = selectTopic(files, all, d.topic)
 	}

@@ -50,3 +50,19 @@ func topicIDs(files vfs.FS) (map[string]string, error) {
 	})
 	return ids, err
 }
+
+// withoutDeleted leaves out the partitions of deleted topics that only the journal still has. If
+// the metadata cannot be read in full, all stay.
+func withoutDeleted(files vfs.FS, all []segment.Partition) []segment.Partition {
+	deleted := map[string]bool{}
+	err := walkMetadata(files, io.Discard, func(line dumpedMetadata) error {
+		if r, ok := line.record.(*message.TopicRemoved); ok {
+			deleted[r.ID.String()] = true
+		}
+		return nil
+	})
+	return slices.DeleteFunc(all, func(p segment.Partition) bool {
+		_, missing := files.Stat("topics/" + p.Name())
+		return err == nil && deleted[p.Topic] && missing != nil
+	})
+}
