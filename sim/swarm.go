@@ -198,6 +198,9 @@ func (s swarm) addFileLoss(r *rand.Rand) {
 	if s.Nodes >= 3 && !s.hasFault(Wipe, Replace) && r.IntN(2) == 0 {
 		s.Faults = append(s.Faults, Fault{Kind: fileLosses[r.IntN(len(fileLosses))], Path: pick(r, "", ".log", ".log"),
 			AtMillis: s.Millis/2 + r.IntN(s.Millis/2), Node: message.NodeID(1 + r.IntN(s.Nodes)), ForMillis: 50})
+		if f := &s.Faults[len(s.Faults)-1]; f.Path == "" && s.mix.Has(WithTransactions) {
+			f.Path = pick(r, "", ".txnindex")
+		}
 	}
 }
 

@@ -121,7 +121,8 @@ func (p *Partition) openLog(c stage.Context) {
 	r, fs, now := p.recovered, c.FS(), c.Now()
 	options := log.Options{FS: fs, Dir: p.carried.ID.Dir(), RecoveryPoint: r.RecoveryPoint, LogStart: r.LogStart, Suspect: r.Suspect, Reopened: p.reopened,
 		EpochLimit: p.replica.Leadership().LeaderEpoch + 1, Unreadable: p.unreadableBatches(c),
-		Config: logConfig(p.replica.Leadership()), OnlyReplica: len(p.replica.Leadership().Replicas) == 1}
+		Config: logConfig(p.replica.Leadership()), OnlyReplica: len(p.replica.Leadership().Replicas) == 1,
+		CountsAborts: countsAborts(c)}
 	p.recovered = message.Recovered{RecoveryPoint: r.RecoveryPoint, LogStart: r.LogStart}
 	loader := &producers.Loader{Ledger: p.carried.Producers, Now: now}
 	to, pass := p.handover, p.carried.pass
@@ -132,6 +133,12 @@ func (p *Partition) openLog(c stage.Context) {
 		}
 		return openAndReplay(fs, options, r.Entries, loader).handOver(to)
 	})
+}
+
+// countsAborts reports whether every release that may open the log reads indexes with that count.
+func countsAborts(c stage.Context) bool {
+	img := nodeImage(c)
+	return img != nil && img.RecordedLevel() >= message.Level6
 }
 
 // openAndReplay opens a log, replays the journal over it and loads the state of its producers.

@@ -516,6 +516,9 @@ func (p *Partition) serveRequest(c stage.Context, r request) {
 	case *logview.Damaged: // a reader has found it
 		p.damageFound(c, *m)
 	case *message.Sweep:
+		if countsAborts(c) { // the level may have risen since the log was opened
+			p.log.CountAborts()
+		}
 		if m.ForSpace {
 			p.sweepForSpace(c)
 		} else if p.sweep(c) {

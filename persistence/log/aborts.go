@@ -32,7 +32,7 @@ import (
 //
 // The file is changed, synced and cut with the segment. Above the recovery point it may lack
 // entries for markers of the segment: IndexAborted finds those in the batches. Below it the file is
-// trusted unless a checksum is wrong; then the log is read.
+// trusted unless a checksum is wrong or the segment's index counts more; then the log is read.
 const (
 	abortsExt  = ".txnindex"
 	abortSize  = 38

@@ -255,6 +255,7 @@ func (l *Log) seal(seg *segment, bound int64) {
 	seg.bound = bound
 	sum := &summary{next: l.end, size: l.activeSize, maxTime: l.index.maxTime, count: len(l.index.entries), entries: l.index.entries, damaged: l.layout.damaged}
 	seg.cachedSummary.Store(sum)
+	seg.abortCount = l.activeAbortCount()
 	aborted := l.aborts.list
 	seg.aborted.Store(&aborted)
 	l.unsynced.sealActive()

@@ -17,6 +17,7 @@ type logDir struct {
 	deletedFiles int // counts the names for replaced files
 	cleaned      cleanedFile
 	purged       purgedFile
+	countsAborts atomic.Bool
 
 	unreadable *Unreadable
 }

@@ -27,6 +27,7 @@ import (
 //	40  4 CRC-32C of the entries
 //	44  4 CRC-32C of everything from 0 to 44
 //	48  . entries of 16 bytes, in ascending order
+//	 .  8 if it covers abort markers: see abortCountSize
 //
 //	 0  4 offset of a batch, less the base offset
 //	 4  4 position of the batch in the segment
@@ -85,6 +86,8 @@ type head struct {
 	covered             int64
 	count               int
 	sum                 uint32
+	// abortCount follows the entries.
+	abortCount int
 }
 
 func encodeIndex(h head, entries []entry) []byte {
@@ -102,7 +105,7 @@ func encodeIndex(h head, entries []entry) []byte {
 	binary.BigEndian.PutUint32(b[36:], uint32(len(entries)))
 	binary.BigEndian.PutUint32(b[40:], crc32.Checksum(b[indexHeader:], record.Castagnoli))
 	binary.BigEndian.PutUint32(b[44:], crc32.Checksum(b[:44], record.Castagnoli))
-	return b
+	return appendAbortCount(b, h.abortCount)
 }
 
 func decodeHead(b []byte) (head, error) {
@@ -156,8 +159,11 @@ func readIndex(f io.ReaderAt, size, base int64, each func(entry)) (head, error) 
 	if h.maxTime == -1 { // made from headers without timestamps: see maxTimestampOf
 		return h, fmt.Errorf("%w: no timestamps", errIndex)
 	}
-	if h.base != base || size != indexHeader+entrySize*int64(h.count) {
-		return h, fmt.Errorf("%w: base offset %d, %d entries in %d bytes", errIndex, h.base, h.count, size)
+	if h.base != base {
+		return h, fmt.Errorf("%w: base offset %d", errIndex, h.base)
+	}
+	if err := h.readAbortCount(f, size); err != nil {
+		return h, err
 	}
 	return h, readEntries(r, h, each)
 }

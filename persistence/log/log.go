@@ -49,6 +49,8 @@ type Options struct {
 	// tail that it cut off is already on its way, and must not run at the same time here. Nothing
 	// has to be written again.
 	Reopened bool
+	// CountsAborts: indexes count their abort markers, which releases below level 6 cannot read.
+	CountsAborts bool
 	// OnlyReplica: no leader truncates this log, so it must reach the recovery point even if it has
 	// gaps.
 	OnlyReplica bool
@@ -243,7 +245,8 @@ func (l *Log) SaveIndexes() error {
 const minIndexBytes = 64 << 10
 
 func (l *Log) lastHead() head {
-	return head{base: l.index.base, next: l.end, maxTime: l.index.maxTime, covered: l.activeSize}
+	return head{base: l.index.base, next: l.end, maxTime: l.index.maxTime, covered: l.activeSize,
+		abortCount: l.activeAbortCount()}
 }
 
 // saveSealed writes a sealed segment's index and frees its entries. The index of a damaged segment
@@ -252,7 +255,7 @@ func saveSealed(seg *segment, sum *summary) error {
 	if len(sum.damaged) > 0 || seg.index.removed.Load() {
 		return nil
 	}
-	h := head{base: seg.base, next: sum.next, maxTime: sum.maxTime, covered: sum.size}
+	h := head{base: seg.base, next: sum.next, maxTime: sum.maxTime, covered: sum.size, abortCount: seg.abortCount}
 	if err := saveIndex(seg, h, sum.entries); err != nil {
 		return err
 	}
@@ -261,6 +264,9 @@ func saveSealed(seg *segment, sum *summary) error {
 }
 
 func saveIndex(seg *segment, h head, entries []entry) error {
+	if !seg.index.dir.countsAborts.Load() {
+		h.abortCount = 0
+	}
 	f, err := seg.index.create()
 	if err != nil {
 		return err

@@ -40,6 +40,7 @@ func Open(opts Options, now time.Time) (*Log, Recovery, error) {
 		opts.Unreadable = &Unreadable{}
 	}
 	l := &Log{dir: &logDir{fs: opts.FS, name: opts.Dir, unreadable: opts.Unreadable}, config: opts.Config.withDefaults(), layout: &layout{}}
+	l.dir.countsAborts.Store(opts.CountsAborts)
 	l.epochsFile.dir = l.dir
 	l.epochsFile.name = epochsName
 	l.startFile.dir = l.dir
@@ -92,6 +93,8 @@ type recovery struct {
 	unsyncedTails []unsyncedTail
 	// abortMarkers are the offsets of the abort markers in the current segment.
 	abortMarkers []int64
+	// lostAborts are the sealed segments whose .txnindex lacks entries.
+	lostAborts []*segment
 }
 
 func (r *recovery) run(start int64) error {
@@ -130,7 +133,11 @@ func (r *recovery) run(start int64) error {
 	if err := r.loadSegments(found); err != nil {
 		return err
 	}
-	l.start = max(start, found[0].base)
+	l.start = found[0].base
+	if err := r.restoreAborts(); err != nil {
+		return err
+	}
+	l.start = max(start, l.start)
 	if l.start > l.end {
 		if err := l.TruncateAll(l.start); err != nil {
 			return err
@@ -279,7 +286,11 @@ func (r *recovery) scanSegment(segments []*segment) (whole bool, err error) {
 	l.startSegment(segments)
 	w := &walker{file: file, size: seg.size, bound: math.MaxInt64, rules: l.layout.rules, next: seg.base, risingEpochs: true, syncedBelow: r.recoveryPoint, minEpoch: r.minEpoch, block: blockBytes}
 	defer func() { r.report.Scanned += w.bytesRead }()
-	if err := r.resumeFromIndex(w, seg); err != nil {
+	stored, err := seg.storedAborts()
+	if err != nil {
+		return false, err
+	}
+	if err := r.resumeFromIndex(w, seg, stored); err != nil {
 		return false, err
 	}
 	if r.minEpoch == anyEpoch {
@@ -323,9 +334,9 @@ func (r *recovery) removeStaleIndex(seg *segment) error {
 }
 
 // resumeFromIndex loads the entries of the segment's index below the recovery point, and moves the
-// walker to the last entry that leads to a valid batch. Without an index the walker stays at the
-// segment's start.
-func (r *recovery) resumeFromIndex(w *walker, seg *segment) error {
+// walker to the last entry that leads to a valid batch. The walker stays at the segment's start if
+// there is no index, or if it counts more abort markers than are known.
+func (r *recovery) resumeFromIndex(w *walker, seg *segment, knownAborts int) error {
 	l := r.log
 	h, err := checkIndex(&seg.index, seg.base, func(e entry) {
 		if seg.base+int64(e.offset) <= r.recoveryPoint && int64(e.at) < seg.size {
@@ -333,6 +344,9 @@ func (r *recovery) resumeFromIndex(w *walker, seg *segment) error {
 		}
 	})
 	r.covered = h.covered
+	if h.abortCount > knownAborts {
+		l.index.entries = nil
+	}
 	if err != nil {
 		l.index.entries = nil
 		r.covered = 0

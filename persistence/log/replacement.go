@@ -46,6 +46,7 @@ func (x *Replacement) mergeAborts(c *Compaction) error {
 	before := len(all)
 	all = slices.DeleteFunc(all, func(a logview.AbortedTxn) bool { return contains(c.out.dropped, a.LastOffset) })
 	x.new.aborted.Store(&all)
+	x.new.abortCount = len(all)
 	x.newAborts = x.new.hasAborts && (len(x.old) > 1 || len(all) < before)
 	if !x.newAborts {
 		x.new.aborts = x.old[0].aborts

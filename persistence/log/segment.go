@@ -24,6 +24,8 @@ type segment struct {
 	aborts *handle
 	// hasAborts: the file exists. Only the owner uses it.
 	hasAborts bool
+	// abortCount is the number of abort markers, once the segment is sealed.
+	abortCount int
 	// aborted are the entries of that file once the segment is sealed, loaded at first use.
 	aborted atomic.Pointer[[]logview.AbortedTxn]
 

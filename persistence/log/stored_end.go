@@ -53,7 +53,7 @@ func segmentEnd(seg *segment, recoveryPoint, limit int64) (end int64, err error)
 	}
 	w := &walker{file: file, size: seg.size, bound: math.MaxInt64, rules: rules{gaps: true}, next: seg.base, minEpoch: anyEpoch, block: blockBytes}
 	r := &recovery{log: &Log{}, recoveryPoint: min(recoveryPoint, limit)}
-	if err := r.resumeFromIndex(w, seg); err != nil {
+	if err := r.resumeFromIndex(w, seg, math.MaxInt); err != nil {
 		return 0, err
 	}
 	for w.next < limit {

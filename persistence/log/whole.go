@@ -39,6 +39,9 @@ func (r *recovery) checkSealed(segments []*segment) error {
 		if err != nil {
 			return err
 		}
+		if err := r.checkAbortCount(seg, h); err != nil {
+			return err
+		}
 		if h.base == seg.base && h.covered == seg.size && h.next == seg.bound {
 			continue
 		}
@@ -62,10 +65,18 @@ func (p *logDir) readHead(seg *segment) (_ head, err error) {
 	if _, err := f.ReadAt(raw[:], 0); err != nil && err != io.EOF {
 		return head{}, err
 	}
-	if h, invalid := decodeHead(raw[:]); invalid == nil {
-		return h, nil
+	size, err := f.Size()
+	if err != nil {
+		return head{}, err
 	}
-	return head{}, nil
+	h, err := decodeHead(raw[:])
+	if err == nil {
+		err = h.readAbortCount(f, size)
+	}
+	if errors.Is(err, errIndex) {
+		return head{}, nil
+	}
+	return h, err
 }
 
 // StoredHole returns the first offset that a closed log has lost before the segment at base. end is

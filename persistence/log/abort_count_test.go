@@ -1,0 +1,53 @@
+package log
+
+import (
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/troupe-broker/troupe/persistence/vfs"
+)
+
+func TestLostEntriesOfAbortsAreRestoredBelowTheRecoveryPoint(t *testing.T) {
+	for seed := range uint64(24) {
+		files, chance := vfs.Memory(vfs.MemoryOptions{}), rand.New(rand.NewPCG(seed, 0))
+		// One large segment stays active, and gets its index at the end.
+		o := Options{FS: files, Config: Config{SegmentBytes: []int64{8000, 1 << 20}[seed%2]}, CountsAborts: true}
+		l, _ := mustOpen(t, o)
+		for range 500 {
+			err := errors.Join(l.Append(inTransaction(t, l.End(), 1, chance.Int64N(3)), epoch0),
+				l.Append(markerOf(t, l.End(), 1, chance.Int64N(3), chance.IntN(2) == 0), epoch0))
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		want, seg := aborted(t, l), l.layout.segments[chance.IntN(len(l.layout.segments))]
+		stored, err := seg.storedAborts()
+		err = errors.Join(err, l.SaveIndexes(), l.Close())
+		if f, _ := files.Open(seg.aborts.path()); seed%3 == 0 {
+			err = errors.Join(err, files.Remove(seg.aborts.path()))
+		} else {
+			err = errors.Join(err, f.Truncate(abortSize*chance.Int64N(int64(stored))))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.RecoveryPoint = l.End()
+		l, _ = mustOpen(t, o)
+		if got := aborted(t, l); !slices.Equal(got, want) {
+			t.Fatalf("seed %d: %d aborted transactions, want %d", seed, len(got), len(want))
+		}
+		if again, err := seg.storedAborts(); again != stored {
+			t.Fatalf("seed %d: the file has %d entries, want %d: %v", seed, again, stored, err)
+		}
+	}
+}
+
+func TestIndexesCountNoAbortsBelowTheirLevel(t *testing.T) {
+	_, l, _ := abortedLog(t)
+	seg := l.layout.segments[0]
+	if h, err := checkIndex(&seg.index, seg.base, nil); err != nil || h.abortCount != 0 || seg.abortCount == 0 {
+		t.Fatalf("the index counts %d of %d markers: %v", h.abortCount, seg.abortCount, err)
+	}
+}
