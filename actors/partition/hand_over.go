@@ -52,7 +52,8 @@ func (b *handOvers) passedOver(followers []message.NodeID) []message.NodeID {
 func (b *handOvers) resigns(c stage.Context, l localLog, r *replica.Replica) bool {
 	isSelf := func(n message.NodeID) bool { return n == c.Self().Node }
 	followers := slices.DeleteFunc(slices.Clone(l.leadership.ISR), isSelf)
-	if !b.handsOver(c.Now(), len(followers) > 0 && c.Now().Sub(l.carried.resignedAt) >= diskFullRetryDelay) {
+	isDue := b.count == 0 || c.Now().Sub(l.carried.resignedAt) >= diskFullRetryDelay
+	if !b.handsOver(c.Now(), len(followers) > 0 && isDue) {
 		return false
 	}
 	r.PassOver(b.passedOver(followers))

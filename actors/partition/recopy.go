@@ -14,8 +14,8 @@ import (
 // recopy is the state of a replica whose damage no repair in place removes. As a leader it resigns.
 // As a follower it copies the whole log anew:
 //
-//	RepairFetch without a range ─▶ the leader checks all of its own log (serve_recopy.go)
-//	  ─▶ no more fetches ─▶ out of the ISR ─▶ RepairFetched ─▶ truncate ─▶ fetch
+//	RepairFetch without a range ─▶ no more fetches ─▶ out of the ISR
+//	  ─▶ the leader checks all of its own log (serve_recopy.go) ─▶ RepairFetched ─▶ truncate ─▶ fetch
 //
 // The follower sends no fetch between its last request and the truncation, so it cannot rejoin the
 // ISR with records that it is about to remove. Its old segments stay until it is in sync again.
@@ -52,8 +52,9 @@ func (r *recopy) watch(c stage.Context, l localLog, damaged []logview.Damaged) {
 	}
 }
 
-// reset gives up the present attempt.
-func (r *recopy) reset() { *r = recopy{scheduled: r.scheduled} }
+// reset gives up the present attempt. The next does not wait for a repair in place again, or a
+// preferred replica would be elected meanwhile.
+func (r *recopy) reset() { *r = recopy{scheduled: r.scheduled, checks: r.checks} }
 
 // escalate deals with damage that stays. A follower asks to start over. For a leader it reports
 // whether another replica should lead.
@@ -63,7 +64,7 @@ func (r *repairs) escalate(c stage.Context, l localLog, state *replica.Replica, 
 	k.watch(c, l, r.damaged)
 	switch {
 	case len(r.damaged) == 0:
-		k.reset()
+		*k = recopy{}
 	case !l.open:
 	case k.checks < repairChecks && !k.isLeaving && !slices.ContainsFunc(r.damaged, isMissing):
 		k.checks++

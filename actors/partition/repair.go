@@ -283,6 +283,9 @@ func (p *Partition) damageFound(c stage.Context, found ...logview.Damaged) {
 func (p *Partition) repairFetched(c stage.Context, m *message.RepairFetched) {
 	r, l := &p.repairs, p.localLog()
 	if r.recopy.request != 0 && c.Answers() == r.recopy.request {
+		if m.Code == message.NotEnoughReplicas || m.Code == message.ReplicaNotAvailable {
+			r.handOvers = handOvers{} // the last hand-over has found a leader without known damage
+		}
 		if r.recopy.answered(c, l, &p.fetcher, m.Code) { // the leader's next answer has the start
 			p.truncate(c, truncation{Truncation: removal.Truncation{Fully: true}, isDamaged: true})
 		} else {

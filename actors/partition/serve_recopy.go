@@ -61,7 +61,7 @@ func (k *logProof) proved(c stage.Context, l localLog, m *logProved) []logview.D
 }
 
 // release decides whether a follower of an undamaged leader may empty its log. ReplicaNotAvailable
-// means that it has to leave the ISR first.
+// means that it has to wait outside of the ISR, where no balance of leaders elects it.
 func (k *logProof) release(c stage.Context, l localLog, r *replica.Replica, node message.NodeID) message.Code {
 	spansRacks := func(nodes []message.NodeID) bool {
 		img := nodeImage(c)
@@ -75,10 +75,8 @@ func (k *logProof) release(c stage.Context, l localLog, r *replica.Replica, node
 	case c.Now().Sub(k.readAt).Abs() > proofLifetime:
 		*k = logProof{end: l.shared, readAt: c.Now()}
 	}
-	if !k.advance(c, l) {
-		return message.OffsetNotAvailable
-	}
-	if !r.Release(node) {
+	isProven := k.advance(c, l)
+	if !r.Release(node) || !isProven {
 		return message.ReplicaNotAvailable
 	}
 	return message.OK
