@@ -56,6 +56,23 @@ type TierPrepared struct {
 	Err error
 }
 
+// CheckObjects asks the uploader whether the store has the objects that begin at the offsets from
+// From up to Below. ObjectsChecked answers it.
+type CheckObjects struct {
+	Partition   PartitionID
+	Tier        *logview.Tier
+	From, Below int64
+}
+
+// ObjectsChecked answers CheckObjects.
+type ObjectsChecked struct {
+	// Below is where the first lost object begins if IsLost is set, and else the request's Below.
+	Below  int64
+	IsLost bool
+	// Err is a failure of the store, which proves nothing about the objects.
+	Err error
+}
+
 // ReadRemote asks the remote reader for whole batches, like logview.View.Read. RemoteRead answers
 // it.
 type ReadRemote struct {

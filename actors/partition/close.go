@@ -20,6 +20,10 @@ const removeCost = time.Millisecond
 // deleteReplica refuses all requests and deletes the replica. It waits for appends whose bytes a
 // commit may still be reading, and for files that are being opened.
 func (p *Partition) deleteReplica(c stage.Context, m *message.DeleteReplica) {
+	if m.Reassigned && p.phase == open && !p.setAside.deletes && p.tierLog().hasOnlyCopy(c, &p.replica) {
+		c.Send(c.Self(), &message.SetAsideReplica{})
+		return
+	}
 	before := p.phase
 	p.prioritizeRecovery(c)
 	p.compaction.cancel(c, p.localLog())

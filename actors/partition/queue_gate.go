@@ -34,6 +34,7 @@ const (
 	forTrim
 	forDirtyCheck
 	forPass
+	forObjects // the uploader answers: see objectCheck
 )
 
 // permitAsk is a PermitRemoval with the message that waits for it.
@@ -44,6 +45,9 @@ type permitAsk struct {
 	waiting     request
 	// below is the answer; 0 if there was none.
 	below int64
+	// checked is the answer for the purpose forObjects; nil if there was none.
+	checked *message.ObjectsChecked
+	sentAt  time.Time
 }
 
 // hasQueues reports whether removals need a permit. No group can make an internal topic grow.
@@ -90,6 +94,7 @@ func (g *queueGate) intercept(c stage.Context, leaderEpoch int32, receive stage.
 				c.Send(c.Self(), a.waiting.message)
 			}
 		}
+		a.checked, _ = c.Message().(*message.ObjectsChecked)
 		g.granted = a
 		receive.Receive(heldContext{c, a.waiting})
 		g.granted = nil

@@ -16,6 +16,7 @@ type retention struct {
 	sweepDue time.Time
 	// readingTimestamps is set while the records of a segment are read off the actor.
 	readingTimestamps bool
+	objects           objectCheck
 	// lastRead is the result of that, during the sweep that follows it.
 	lastRead *timestampsRead
 }
@@ -125,7 +126,7 @@ func onlySweeps(requests []request) bool {
 
 // sweep deletes what retention no longer keeps, and forgets producers that have not written for too
 // long. It reports whether it is done: not if the disk is too full even for that, or if a
-// compaction step, a timestamp check or a copy of the log has to end first.
+// compaction step, a check of timestamps or objects, or a copy of the log has to end first.
 func (p *Partition) sweep(c stage.Context) (done bool) {
 	l := p.localLog()
 	if p.setAside.holdsLog(c, l, p.removal()) {
@@ -145,12 +146,13 @@ func (p *Partition) sweep(c stage.Context) (done bool) {
 	if tier := l.leadership.Tier; tier != nil {
 		p.followLogStart(c, tier.Start)
 	}
-	if p.replica.LeadsTier() && !p.holding.all().KeepTier() {
+	if p.replica.LeadsTier() && !p.holding.all().KeepTier() && p.queues.granted == nil {
 		p.tiers.state().retentionDue = true
 		p.tiers.state().hasQueues = l.hasQueues(c)
 		p.advanceTier(c)
 	}
 	permitted := p.queues.limitRetention(c, l, p.replica.Leads(), old)
+	permitted, awaitsStore := p.retention.objects.limitRetention(c, l, &p.queues, permitted)
 	if some, err := l.HasOld(permitted, c.Now()); err == nil && some {
 		if !p.compaction.cancel(c, l) {
 			return false // the pass ends soon
@@ -180,7 +182,7 @@ func (p *Partition) sweep(c stage.Context) (done bool) {
 	if urgent {
 		p.closeRemoved(c)
 	}
-	return err == nil && !p.retention.readTimestamps(c, l, old)
+	return err == nil && !awaitsStore && !p.retention.readTimestamps(c, l, old)
 }
 
 // sweepAndClose sweeps a log that was opened only for that, and closes it again. No view of it was

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
@@ -80,4 +81,19 @@ func (s *tiers) guardGap(
 	default:
 		answer.DivergingEnd = first
 	}
+}
+
+// hasOnlyCopy reports whether this leader has records that are neither uploaded nor on any other
+// replica of the newest metadata.
+func (l tierLog) hasOnlyCopy(c stage.Context, r *replica.Replica) bool {
+	img := nodeImage(c)
+	if !l.leads || img == nil {
+		return false
+	}
+	_, p := img.Partition(l.id)
+	if p == nil {
+		return false
+	}
+	first := max(l.uploadFrom(), l.deleting, p.Tier.OrZero().End)
+	return !slices.ContainsFunc(p.Replicas, func(node message.NodeID) bool { return !r.StartsAfter(node, first) })
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/aside"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
@@ -108,6 +109,27 @@ func TestUploadsGoOnOnceTheBacklogIsGone(t *testing.T) {
 		w.world.RunFor(time.Minute)
 		if _, b := w.read(w.leader()); b.Tier.End != b.LogEnd {
 			t.Errorf("%s: %+v with %+v", name, b, b.Tier)
+		}
+	}
+}
+
+func TestAMovedLeaderSetsTheOnlyCopyOfTheBacklogAside(t *testing.T) {
+	for want, remaining := range [][]message.NodeID{{2, 3}, {2}} { // node 3 is a new replica
+		w := newWithBacklog(t, 2, 5)
+		m := w.leader()
+		_, had := w.read(m)
+		w.metadata = append(w.metadata, &message.PartitionRecord{Partition: here, Replicas: remaining,
+			ISR: remaining, Leader: 2, LeaderEpoch: 1, PartitionEpoch: 1})
+		m.stage.Send(message.BrokerAt(m.id), &stage.Started{}) // it publishes the metadata
+		w.world.RunFor(time.Millisecond)
+		m.stage.Send(message.PartitionAt(m.id, here), &message.DeleteReplica{Reassigned: true})
+		w.world.RunFor(time.Minute)
+		files, err := aside.List(m.files)
+		if err != nil || len(files) != want || (want == 1 && files[0].First > had.Tier.End) {
+			t.Errorf("with the replicas %v, set aside are %+v, %v", remaining, files, err)
+		}
+		if names, _ := m.files.List(here.Dir()); len(names) > 0 {
+			t.Errorf("the replica keeps %v", names)
 		}
 	}
 }

@@ -7,7 +7,9 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/objstore"
 	"github.com/troupe-broker/troupe/persistence/remote"
+	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
 func TestAFollowerUploadsALostObjectAgain(t *testing.T) {
@@ -42,7 +44,7 @@ func TestAFollowerUploadsALostObjectAgain(t *testing.T) {
 }
 
 func TestUploadsAndRetentionGoOnWithoutTheNewestObject(t *testing.T) {
-	w := newTieredCluster(t, 1, 1)
+	w := newTieredClusterAt(t, 1, 1, message.Level6)
 	defer w.close()
 	w.appendAcked(60)
 	w.world.RunFor(time.Minute)
@@ -64,5 +66,86 @@ func TestUploadsAndRetentionGoOnWithoutTheNewestObject(t *testing.T) {
 	scan := func(from int64) error { return remote.Scan(w, b.Tier, from, func([]byte) error { return nil }) }
 	if b.Tier.End != b.LogEnd || !remote.IsDamaged(scan(0)) || scan(had.End) != nil {
 		t.Errorf("%+v with %+v: the lost records give %v, and later ones %v", b, b.Tier, scan(0), scan(had.End))
+	}
+}
+
+// takeAway removes an object, and returns the function that puts it back.
+func (w *tieredCluster) takeAway(name string) (putBack func()) {
+	saved, _ := w.Bytes(name)
+	if err := w.Delete(name); err != nil {
+		w.t.Fatal(err)
+	}
+	return func() {
+		if err := w.Memory.Put(name, saved); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+}
+
+// newUploaded returns a cluster whose records are in both tiers until the next sweep.
+func newUploaded(t *testing.T, nodes int) *tieredCluster {
+	w := newTieredClusterAt(t, 1, nodes, message.Level5)
+	t.Cleanup(w.close)
+	w.appendAcked(60)
+	w.world.RunFor(time.Minute)
+	return w
+}
+
+func TestNoPlaceholderIsWrittenBelowLevel6(t *testing.T) {
+	w := newUploaded(t, 1)
+	putBack, before := w.takeAway(w.leadership.Tier.Manifest.Object), w.puts
+	w.appendAcked(20)
+	w.world.RunFor(time.Minute)
+	if w.puts != before {
+		t.Errorf("%d uploads follow the lost object", w.puts-before)
+	}
+	putBack()
+	w.world.RunFor(time.Minute)
+	w.wantAllUploaded()
+}
+
+// wantStartsAfterSweep checks that each disk begins within a range of offsets.
+func (w *tieredCluster) wantStartsAfterSweep(lowest, highest int64) {
+	w.t.Helper()
+	w.sweep()
+	for _, m := range w.nodes {
+		if _, b := w.read(m); b.LogStart < lowest || b.LogStart > highest {
+			w.t.Errorf("the disk of node %d begins at %d, want %d to %d", m.id, b.LogStart, lowest, highest)
+		}
+	}
+}
+
+func TestLocalRetentionKeepsTheRecordsOfALostObject(t *testing.T) {
+	for newer := range 3 {
+		w := newUploaded(t, 2)
+		objects := w.Objects(remote.Prefix)
+		lost, _ := remote.ParseName(objects[len(objects)-1-newer].Name)
+		putBack := w.takeAway(lost.String())
+		w.wantStartsAfterSweep(1, lost.Base)
+		w.wantStartsAfterSweep(1, lost.Base)
+		putBack()
+		w.wantStartsAfterSweep(w.leadership.Tier.End, w.leadership.Tier.End)
+	}
+}
+
+func TestOnlyAFullDiskWithoutAKnownLossDeletesWhileTheStoreFails(t *testing.T) {
+	for _, isLost := range []bool{false, true} {
+		w := newUploaded(t, 1)
+		want := w.leadership.Tier.End
+		if isLost {
+			want = 0
+			w.takeAway(w.Objects(remote.Prefix)[0].Name)
+			w.sweep()
+		}
+		w.SetFaults(func(objstore.Op, string) objstore.Fault { return objstore.Fault{Err: objstore.ErrInjected} })
+		w.wantStartsAfterSweep(0, 0)
+		m := w.leader()
+		m.files.SetCapacity(64 << 20)
+		other, err := m.files.Create("other")
+		if err != nil || other.Truncate(59<<20) != nil {
+			t.Fatal("the disk cannot be filled", err)
+		}
+		vfs.KeepSpace(m.cached, vfs.SpaceOptions{Reserve: -1, Now: m.stage.Now})
+		w.wantStartsAfterSweep(want, want)
 	}
 }

@@ -43,7 +43,13 @@ func (w *tieredCluster) ReadAt(name string, into []byte, position int64) error {
 }
 
 func newTieredCluster(t *testing.T, seed uint64, nodes int) *tieredCluster {
-	w := &tieredCluster{cluster: newCluster(t, seed, nodes, func(l *message.Leadership) {
+	return newTieredClusterAt(t, seed, nodes, message.Level4)
+}
+
+func newTieredClusterAt(t *testing.T, seed uint64, nodes int, level message.Level) *tieredCluster {
+	w := &tieredCluster{cluster: newClusterWith(t, seed, nodes, func(c *cluster) {
+		c.level = level
+		l := &c.leadership
 		l.Config.CleanupDelete = true
 		l.Config.RetentionMillis = -1
 		l.Config.RetentionBytes = -1
@@ -206,6 +212,7 @@ func TestAnIdlePartitionIsUploadedInTimeAndThenLeftAlone(t *testing.T) {
 	w.leadership.Config.RetentionMillis = time.Hour.Milliseconds()
 	w.leadership.Config.RetentionBytes = 1 << 20
 	w.sendLeadership()
+	w.sweep() // local retention checks the objects once
 	before := w.puts + w.reads
 	for range 5 {
 		w.world.RunFor(time.Minute)

@@ -74,7 +74,7 @@ func (r *readerRig) upload(base, next int64, valueBytes int, aborted ...logview.
 	}
 	earlier, err := remote.ReadManifest(&r.store, r.tier)
 	r.check(err)
-	name := remote.Name{Base: base, Version: r.tier.OrZero().Version + 1}
+	name := remote.Name{Base: base, Version: r.tier.OrZero().Version + 1}.After(r.tier)
 	object, after, _, err := b.Finish(name, r.tier, earlier, base, aborted, r.Time)
 	r.check(err)
 	r.check(r.store.Put(name.String(), object))

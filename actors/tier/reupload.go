@@ -30,7 +30,7 @@ func (r *Reader) askReplicas(c stage.Context, id message.PartitionID, offset int
 
 func isReupload(m *message.Upload) bool { return m.From < m.View.Bounds().Tier.OrZero().End }
 
-// queueUpload puts lost objects first, because local retention may delete their last copy.
+// queueUpload puts lost objects first, because readers and local retention wait for them.
 func (u *Uploader) queueUpload(from stage.Caller, m *message.Upload) {
 	job := uploaderJob{from, m}
 	if !isReupload(m) {

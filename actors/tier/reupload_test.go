@@ -45,3 +45,23 @@ func TestReaderAsksAllReplicasWhileAnObjectIsLost(t *testing.T) {
 		}
 	}
 }
+
+func TestReaderServesAllButTheTwoNewestObjectsUntilEitherIsBack(t *testing.T) {
+	for back := int64(3); back <= 4; back++ {
+		r := newReaderRig(t, "")
+		for base := range int64(5) {
+			r.upload(base, base+1, 10)
+		}
+		saved, _ := r.store.Bytes(r.objects[back])
+		r.check(r.store.Delete(r.objects[3]))
+		r.check(r.store.Delete(r.objects[4]))
+		for offset := range int64(3) {
+			r.expect(offset, message.OK)
+		}
+		r.expect(3, message.CorruptMessage)
+		r.expect(4, message.CorruptMessage)
+		r.check(r.store.Put(r.objects[back], saved))
+		r.Advance(damageRecheck)
+		r.expect(back, message.OK)
+	}
+}

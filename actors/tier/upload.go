@@ -2,6 +2,7 @@ package tier
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -13,7 +14,7 @@ import (
 func (d *uploaderJobDone) readManifest(store logview.Store, t *logview.Tier, now time.Time) (*remote.Manifest, error) {
 	m, err := remote.SalvageManifest(store, t, now)
 	if m.IsSalvaged() {
-		d.lost = &probeOffset{d.from.Address.Partition, m.Entries[len(m.Entries)-1].Base}
+		d.lost = append(d.lost, &probeOffset{d.from.Address.Partition, m.Entries[len(m.Entries)-1].Base})
 	}
 	return m, err
 }
@@ -36,14 +37,30 @@ func (d *uploaderJobDone) expire(store logview.Store, m *message.ExpireTier, now
 	return &after, nil
 }
 
+// checkObjects notes the lost objects of a range.
+func (d *uploaderJobDone) checkObjects(store logview.Store, m *message.CheckObjects) *message.ObjectsChecked {
+	missing, err := remote.FindMissing(store, m.Tier, m.From, m.Below)
+	if len(missing) == 0 {
+		return &message.ObjectsChecked{Below: m.Below, Err: err}
+	}
+	for _, offset := range missing[:min(len(missing), damagedMax)] {
+		d.lost = append(d.lost, &probeOffset{m.Partition, offset})
+	}
+	return &message.ObjectsChecked{Below: missing[0], IsLost: true}
+}
+
 // upload writes the next object of a partition, and returns the tier that has it; nil if there is
 // no batch to upload.
 func (d *uploaderJobDone) upload(
-	store logview.Store, m *message.Upload, nonce uint64, now time.Time,
+	store logview.Store, m *message.Upload, level message.Level, nonce uint64, now time.Time,
 ) (*logview.Tier, error) {
 	b, before := d.builder, m.View.Bounds().Tier
 	// First, so that a store that is down costs no reading of the log.
 	earlier, err := d.readManifest(store, before, now)
+	if earlier.IsSalvaged() && level < message.Level6 { // the new manifest would have a placeholder
+		return nil, fmt.Errorf("the newest object %s is lost: put it back, or raise the feature level to %d",
+			before.Manifest.Object, message.Level6)
+	}
 	if err == nil {
 		err = readBatches(b, m)
 	}

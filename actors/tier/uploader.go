@@ -16,6 +16,7 @@ const (
 	uploaderJobs = 3
 	// uploadCost is the time that the simulator lets a job take.
 	uploadCost = 20 * time.Millisecond
+	checkCost  = time.Millisecond
 	// uploadPauseMax bounds one pause for the rate, so that a changed rate takes effect soon.
 	uploadPauseMax = time.Second
 	// builderKeepTime spans the pauses of a busy node. New memory costs a third of an upload's CPU.
@@ -27,9 +28,10 @@ const (
 type Uploader struct {
 	store  logview.Store
 	static setting.Values
-	// uploads and expiries wait for their turn. A partition asks for one thing at a time.
-	uploads, expiries []uploaderJob
-	running           int
+	// uploads, expiries and checks wait for their turn. A partition asks for one change and one check
+	// at a time.
+	uploads, expiries, checks []uploaderJob
+	running                   int
 	// reuploads has the uploads of lost objects that wait or run.
 	reuploads map[probeOffset]bool
 	// builders are free for the next uploads. They are dropped builderKeepTime after the last.
@@ -41,7 +43,7 @@ type Uploader struct {
 	paused bool // a resumeUploads is scheduled
 }
 
-// uploaderJob is an Upload or an ExpireTier.
+// uploaderJob is an Upload, an ExpireTier or a CheckObjects.
 type uploaderJob struct {
 	from    stage.Caller
 	request any
@@ -51,10 +53,10 @@ type uploaderJob struct {
 type uploaderJobDone struct {
 	uploader *Uploader
 	from     stage.Caller
-	answer   *message.TierPrepared
-	builder  *remote.Builder // nil after an ExpireTier
-	// lost is set if the job has found the newest object lost.
-	lost *probeOffset
+	answer   any             // a TierPrepared or an ObjectsChecked
+	builder  *remote.Builder // nil except after an Upload
+	// lost has an offset of each object that the job has found lost.
+	lost []*probeOffset
 	// reupload is the request if it was for a lost object.
 	reupload *message.Upload
 }
@@ -78,6 +80,8 @@ func (u *Uploader) Receive(c stage.Context) {
 		u.queueUpload(c.Caller(), m)
 	case *message.ExpireTier:
 		u.expiries = append(u.expiries, uploaderJob{c.Caller(), m})
+	case *message.CheckObjects:
+		u.checks = append(u.checks, uploaderJob{c.Caller(), m})
 	case *dropBuilders:
 		u.builders = nil
 	case *resumeUploads:
@@ -95,12 +99,16 @@ func (u *Uploader) Receive(c stage.Context) {
 
 func (u *Uploader) jobDone(c stage.Context, m *uploaderJobDone) {
 	u.running--
-	u.debt += float64(m.answer.Bytes)
-	if m.lost != nil {
-		c.Send(message.RemoteReaderAt(c.Self().Node), m.lost)
+	for _, probe := range m.lost {
+		c.Send(message.RemoteReaderAt(c.Self().Node), probe)
 	}
+	prepared, ok := m.answer.(*message.TierPrepared)
+	if !ok {
+		return
+	}
+	u.debt += float64(prepared.Bytes)
 	if m.reupload != nil {
-		u.reuploadDone(c, m.reupload, m.answer)
+		u.reuploadDone(c, m.reupload, prepared)
 	}
 	if m.builder != nil {
 		u.builders = append(u.builders, m.builder)
@@ -109,10 +117,14 @@ func (u *Uploader) jobDone(c stage.Context, m *uploaderJobDone) {
 	}
 }
 
-// startJobs begins expiries first, because clients wait for DeleteRecords.
+// startJobs begins expiries first, because clients wait for DeleteRecords. Checks free disk space,
+// so they do not wait for a backlog of uploads.
 func (u *Uploader) startJobs(c stage.Context) {
 	for u.running < uploaderJobs && len(u.expiries) > 0 {
 		u.startExpiry(c, popJob(&u.expiries))
+	}
+	for u.running < uploaderJobs && len(u.checks) > 0 {
+		u.startCheck(c, popJob(&u.checks))
 	}
 	for u.running < uploaderJobs && len(u.uploads) > 0 && u.rateAllows(c) {
 		if job := popJob(&u.uploads); isSuperseded(publishedImage(c), job.request.(*message.Upload)) {
@@ -168,6 +180,16 @@ func (u *Uploader) startExpiry(c stage.Context, job uploaderJob) {
 	})
 }
 
+func (u *Uploader) startCheck(c stage.Context, job uploaderJob) {
+	u.running++
+	store, m := u.store, job.request.(*message.CheckObjects)
+	done := &uploaderJobDone{uploader: u, from: job.from}
+	c.Offload(checkCost, func() any {
+		done.answer = done.checkObjects(store, m)
+		return done
+	})
+}
+
 func (u *Uploader) startUpload(c stage.Context, job uploaderJob) {
 	u.running++
 	done := &uploaderJobDone{uploader: u, from: job.from, builder: new(remote.Builder)}
@@ -176,6 +198,10 @@ func (u *Uploader) startUpload(c stage.Context, job uploaderJob) {
 		u.builders = u.builders[:n-1]
 	}
 	store, m, nonce, now := u.store, job.request.(*message.Upload), c.Rand().Uint64(), c.Now()
+	level := message.Level1
+	if img := publishedImage(c); img != nil {
+		level = img.Level()
+	}
 	c.Offload(uploadCost, func() any {
 		if isReupload(m) {
 			bytes, err := reupload(store, done.builder, *m, now)
@@ -183,11 +209,12 @@ func (u *Uploader) startUpload(c stage.Context, job uploaderJob) {
 			done.answer = &message.TierPrepared{Bytes: bytes, Err: err}
 			return done
 		}
-		after, err := done.upload(store, m, nonce, now)
-		done.answer = &message.TierPrepared{Tier: after, Err: err}
+		after, err := done.upload(store, m, level, nonce, now)
+		prepared := &message.TierPrepared{Tier: after, Err: err}
 		if after != nil {
-			done.answer.Bytes = int64(done.builder.Len())
+			prepared.Bytes = int64(done.builder.Len())
 		}
+		done.answer = prepared
 		return done
 	})
 }

@@ -9,94 +9,85 @@ import (
 	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
-// A linked nonce has 24 random bits, one of two tags in 12 bits, and a hash of the predecessor's
-// name in 28 bits. Releases up to 0.5.0 have written nonces that are entirely random.
+// A nonce has 24 random bits and a link of 40 bits. A name outlasts its object, so the link then
+// distinguishes the objects before it from orphans.
+//
+//	usually          the low 20 bits of the predecessor's nonce, 20 bits of its name's hash
+//	after a restore  foreignTag, 28 bits of the hash of the predecessor's name
+//
+// So a usual link also has the hash of the object before the predecessor. Releases up to 0.5.0 have
+// written nonces that are entirely random, and link to nothing.
 const (
-	hashMask = 1<<28 - 1
+	linkMask = 1<<40 - 1
+	hashBits = 20
+	hashMask = 1<<hashBits - 1
 	tagMask  = 0xfff << 28
-	// ownTag marks a predecessor of the same partition. foreignTag marks the first object after a
-	// restore, whose predecessor another partition has written.
-	ownTag     = 0xc1a << 28
+	// foreignTag marks an object whose predecessor another partition has written.
 	foreignTag = 0xc1b << 28
+	// nearbyObjects is how many objects before a lost object are candidates without a whole link.
+	nearbyObjects = 8
 )
 
-// After returns the name with a link to its predecessor, the newest object of a tier. A name
-// outlasts its object, so the link then distinguishes the predecessor from orphans.
+// After returns the name with a link to its predecessor, the newest object of a tier.
 func (n Name) After(t *logview.Tier) Name {
-	previous, ok := ParseName(t.OrZero().Manifest.Object)
-	if !ok || !t.HasRecords() {
-		return n
+	if previous, ok := ParseName(t.OrZero().Manifest.Object); ok && t.HasRecords() {
+		n.Nonce = n.Nonce&^linkMask | n.linkTo(previous)
 	}
-	tag := uint64(ownTag)
-	if previous.Partition != n.Partition {
-		tag = foreignTag
-	}
-	n.Nonce = n.Nonce&^(tagMask|hashMask) | tag | previous.hash()
 	return n
+}
+
+func (n Name) linkTo(previous Name) uint64 {
+	if previous.Partition != n.Partition {
+		return foreignTag | previous.hash()&(linkMask&^tagMask)
+	}
+	return (previous.Nonce&hashMask)<<hashBits | previous.hash()&hashMask
 }
 
 func (n Name) hash() uint64 {
 	sum := sha256.Sum256([]byte(n.String()))
-	return binary.BigEndian.Uint64(sum[:]) & hashMask
+	return binary.BigEndian.Uint64(sum[:])
 }
 
-func (n Name) isLinked() bool { return n.Nonce&tagMask == ownTag || n.Nonce&tagMask == foreignTag }
+func (n Name) follows(other Name) bool { return n.Nonce&linkMask == n.linkTo(other) }
 
-// listEarlier lists the objects that may precede an object, from the highest base offset down.
-func listEarlier(store logview.Store, n Name) (earlier []Name, err error) {
+func (n Name) isSecondAfter(other Name) bool {
+	return (n.Nonce>>hashBits)&hashMask == other.hash()&hashMask
+}
+
+// listEarlier returns the predecessor of an object, and the nearby objects of its partition.
+func listEarlier(store logview.Store, n Name) ([]Name, error) {
 	prefix := PrefixOf(n.Partition)
 	if n.Nonce&tagMask == foreignTag {
 		prefix = Prefix
 	}
-	err = store.List(prefix, func(o logview.Object) error {
-		other, ok := ParseName(o.Name)
-		if ok && other.Base < n.Base && (!n.isLinked() || other.hash() == n.Nonce&hashMask) {
-			earlier = append(earlier, other)
+	var linked, others []Name
+	err := store.List(prefix, func(o logview.Object) error {
+		switch other, ok := ParseName(o.Name); {
+		case !ok || other.Base >= n.Base:
+		case n.follows(other):
+			linked = append(linked, other)
+		case other.Partition == n.Partition:
+			others = append(others, other)
 		}
 		return nil
 	})
-	slices.SortFunc(earlier, func(a, b Name) int {
+	slices.SortFunc(others, func(a, b Name) int {
 		return cmp.Or(cmp.Compare(b.Base, a.Base), cmp.Compare(a.Nonce, b.Nonce))
 	})
-	return earlier, err
+	return append(linked, others[:min(len(others), nearbyObjects)]...), err
 }
 
-// predecessor picks the object before n from the result of listEarlier. Without a link the names
-// must form one line of uploads: at a fork, either branch may be the orphan.
-func (n Name) predecessor(earlier []Name) (previous Name, ok bool) {
-	if n.isLinked() {
-		if len(earlier) != 1 {
-			return Name{}, false
-		}
-		return earlier[0], true
+// readLinked returns the manifest of the only object before n that a link matches; nil if there is
+// no such object, or if it is damaged.
+func readLinked(store logview.Store, n Name, matches func(Name) bool) (*Manifest, error) {
+	earlier, err := listEarlier(store, n)
+	earlier = slices.DeleteFunc(earlier, func(other Name) bool { return !matches(other) })
+	if err != nil || len(earlier) != 1 {
+		return nil, err
 	}
-	later := n
-	for _, other := range earlier {
-		if other.Version == 0 { // a backup's own
-			continue
-		}
-		if other.Base == later.Base || other.Version >= later.Version || other.LeaderEpoch > later.LeaderEpoch {
-			return Name{}, false
-		}
-		previous = cmp.Or(previous, other)
-		later = other
-	}
-	return previous, later != n
-}
-
-// readPredecessor returns the manifest of the object before n; nil if that object is unknown or
-// damaged. Only a link is trusted across a hole.
-func readPredecessor(store logview.Store, n Name, earlier []Name) (*Manifest, error) {
-	previous, ok := n.predecessor(earlier)
-	if !ok {
-		return nil, nil
-	}
-	m, _, err := readTail(store, previous.String())
-	if err != nil {
+	m, _, err := readTail(store, earlier[0].String())
+	if err != nil || m.last().Next > n.Base {
 		return nil, unlessDamaged(err)
-	}
-	if next := m.last().Next; next > n.Base || (next < n.Base && !n.isLinked()) {
-		return nil, nil
 	}
 	return m, nil
 }

@@ -64,6 +64,9 @@ func readManifestSection(store logview.Store, t *logview.Tier) (*Manifest, error
 
 // ReadPage reads the page of an entry. It finds the entries of a lost page in an earlier object.
 func ReadPage(store logview.Store, e Entry) (*Manifest, error) {
+	if e.endOf != nil {
+		return readLostEnd(store, e)
+	}
 	m, damage := readPageSection(store, e)
 	if !isLost(damage) {
 		return m, damage

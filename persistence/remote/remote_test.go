@@ -54,7 +54,7 @@ func (b *bucket) Stat(name string) (logview.Object, error) {
 func (b *bucket) List(prefix string, each func(logview.Object) error) (err error) {
 	for name := range b.objects {
 		if err == nil && strings.HasPrefix(name, prefix) {
-			err = each(logview.Object{Name: name})
+			err = each(logview.Object{Name: name, Size: int64(len(b.objects[name]))})
 		}
 	}
 	return err

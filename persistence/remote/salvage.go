@@ -16,8 +16,6 @@ const (
 	placeholderLength = 1
 	// unknownTimestamp is a placeholder's MaxTimestamp, so that no search by time passes it.
 	unknownTimestamp = math.MaxInt64
-	// pageCandidates is how many objects are searched for the entries of a lost page.
-	pageCandidates = 8
 )
 
 func (e Entry) isPlaceholder() bool { return !e.IsPage() && e.Section.Length == placeholderLength }
@@ -41,10 +39,7 @@ func SalvageManifest(store logview.Store, t *logview.Tier, now time.Time) (*Mani
 	if !isLost(damage) || !named {
 		return m, damage
 	}
-	earlier, err := listEarlier(store, n)
-	if err == nil {
-		m, err = readPredecessor(store, n, earlier)
-	}
+	m, err := readLinked(store, n, n.follows)
 	if err != nil {
 		return nil, err
 	}
@@ -71,6 +66,36 @@ func SalvageManifest(store logview.Store, t *logview.Tier, now time.Time) (*Mani
 	return &Manifest{append(m.Entries, lost)}, nil
 }
 
+// SalvageForReading is SalvageManifest for a tier whose two newest objects may be lost. A page then
+// stands for both, which can be read once either is back. Their sizes and the older name are
+// unknown, so no tier can be derived from the result.
+func SalvageForReading(store logview.Store, t *logview.Tier) (*Manifest, error) {
+	m, damage := SalvageManifest(store, t, time.Time{})
+	n, named := ParseName(t.OrZero().Manifest.Object)
+	if !isLost(damage) || !named {
+		return m, damage
+	}
+	m, err := readLinked(store, n, n.isSecondAfter)
+	if m == nil || m.Entries[0].Base > t.Start {
+		return nil, cmp.Or(err, damage)
+	}
+	lost := Entry{Level: 1, Base: m.last().Next, Next: t.End, MaxTimestamp: unknownTimestamp,
+		Section: t.Manifest, endOf: t}
+	return &Manifest{append(m.Entries, lost)}, nil
+}
+
+// readLostEnd reads the page that SalvageForReading has added.
+func readLostEnd(store logview.Store, page Entry) (*Manifest, error) {
+	m, err := SalvageManifest(store, page.endOf, time.Time{})
+	if d, ok := errors.AsType[*Damaged](err); ok {
+		return nil, page.damaged(d.Err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &Manifest{m.From(page.Base)}, nil
+}
+
 // IsSalvaged reports whether SalvageManifest has found the newest object lost. m may be nil.
 func (m *Manifest) IsSalvaged() bool { return m != nil && m.last().isPlaceholder() }
 
@@ -82,8 +107,7 @@ func salvagePage(store logview.Store, page Entry) (*Manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	previous, isKnown := n.predecessor(earlier)
-	for _, candidate := range earlier[:min(len(earlier), pageCandidates)] {
+	for _, candidate := range earlier {
 		m, _, err := readTail(store, candidate.String())
 		if IsDamaged(err) {
 			continue
@@ -93,8 +117,7 @@ func salvagePage(store logview.Store, page Entry) (*Manifest, error) {
 		}
 		entries := m.From(page.Base)
 		isExact := checksum(appendEntries(nil, entries)) == page.Section.CRC
-		isPredecessor := isKnown && candidate == previous
-		if page.summarizes(entries) && (isExact || isPredecessor) {
+		if page.summarizes(entries) && (isExact || n.follows(candidate)) {
 			return &Manifest{entries}, nil
 		}
 	}

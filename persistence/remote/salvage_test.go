@@ -62,9 +62,9 @@ func (p *partition) wantAllBut(t *testing.T, lost int64) {
 func eachLoss(test func(p *partition, lost int64, name string, original []byte)) {
 	for _, objects := range []int64{1, 2, 3, 5, 9} {
 		for lost := range objects {
-			for variant := range int64(18) {
-				p, names := newNumbered(objects, variant%2 == 0)
-				p.expire(Limits{lost * (variant / 6) / 2, -1, -1})
+			for variant := range int64(9) {
+				p, names := newNumbered(objects, true)
+				p.expire(Limits{lost * (variant / 3) / 2, -1, -1})
 				for _, expired := range names[:p.tier.Start] {
 					delete(p.store.objects, expired)
 				}
@@ -156,8 +156,8 @@ func TestAnOrphanNeverReplacesThePredecessor(t *testing.T) {
 		delete(p.store.objects, names[3])
 		if isLinked {
 			p.wantAllBut(t, 3)
-			delete(p.store.objects, names[2])
 		}
+		delete(p.store.objects, names[2])
 		if m, err := SalvageManifest(p.store, &p.tier, salvagedAt); !errors.Is(err, logview.ErrNoObject) {
 			t.Errorf("with links %v, the manifest is guessed: %+v, %v", isLinked, m, err)
 		}
@@ -177,4 +177,66 @@ func TestTheFirstObjectAfterARestoreIsLost(t *testing.T) {
 	}
 	delete(p.store.objects, p.upload(3, numbered(3)))
 	p.wantAllBut(t, 3)
+}
+
+func TestALossAmongUnlinkedNamesCostsOnlyItsRecordsAfterTheNextUpload(t *testing.T) {
+	for lost := range int64(5) {
+		p, names := newNumbered(4, false)
+		p.rename = func(n Name) Name { return n.After(&p.tier) }
+		names = append(names, p.upload(4, numbered(4)))
+		delete(p.store.objects, names[lost])
+		p.wantAllBut(t, lost)
+	}
+}
+
+func TestReadersGetOnlyLinkedObjectsBeforeTwoLostObjects(t *testing.T) {
+	for _, isLinked := range []bool{true, false} {
+		p, names := newNumbered(6, isLinked)
+		p.addOrphan(3)
+		p.addOrphan(4)
+		delete(p.store.objects, names[5])
+		delete(p.store.objects, names[4])
+		if isLinked {
+			var listed []string
+			err := must(SalvageForReading(p.store, &p.tier)).Walk(p.store, 0, func(e Entry) error {
+				listed = append(listed, e.Section.Object)
+				return nil
+			})
+			if d, ok := errors.AsType[*Damaged](err); !ok || d.First != 4 || !slices.Equal(listed, names[:4]) {
+				t.Errorf("readers get %q, and then %v", listed, err)
+			}
+			delete(p.store.objects, names[3])
+		}
+		if m, err := SalvageForReading(p.store, &p.tier); !IsDamaged(err) {
+			t.Errorf("with links %v, the manifest is guessed: %+v, %v", isLinked, m, err)
+		}
+	}
+}
+
+// sizeCounter counts the requests for sizes.
+type sizeCounter struct {
+	*bucket
+	stats int
+}
+
+func (s *sizeCounter) Stat(name string) (logview.Object, error) {
+	s.stats++
+	return s.bucket.Stat(name)
+}
+
+func TestFindMissing(t *testing.T) {
+	p, names := newNumbered(40, true)
+	delete(p.store.objects, names[5])
+	p.store.objects[names[7]] = p.store.objects[names[7]][:30]
+	for _, c := range []struct {
+		first, below int64
+		stats        int
+		want         []int64
+	}{{0, 5, 5, nil}, {5, 6, 1, []int64{5}}, {6, 8, 2, []int64{7}}, {0, 40, 2, []int64{5, 7}}, {8, 40, 0, nil}} {
+		store := &sizeCounter{bucket: p.store}
+		got := must(FindMissing(store, &p.tier, c.first, c.below))
+		if !slices.Equal(got, c.want) || store.stats != c.stats {
+			t.Errorf("%+v: %v after %d requests", c, got, store.stats)
+		}
+	}
 }

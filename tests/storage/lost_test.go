@@ -63,3 +63,25 @@ func TestReplicasUploadLostObjectsAgain(t *testing.T) {
 	c.awaitCold("t", 1)
 	c.checkRecords("t", records)
 }
+
+func TestLocalRetentionFindsALostObject(t *testing.T) {
+	long.Skip(t)
+	t.Parallel()
+	store := t.TempDir()
+	c := startCluster(t, 1, nil, slices.Concat(hurried,
+		[]string{"remote.storage.url=file://" + store, "remote.storage.collect.interval.ms=3600000"})...)
+	c.createTiered("t", 1, "local.retention.ms=3600000")
+	var records []*kgo.Record
+	for offset := range int64(4) {
+		records = append(records, c.fill("t", 0, 1)...)
+		wait.Until(t, patience, "the record is uploaded", func() bool {
+			return c.offset("t", 0, latestTiered) == offset
+		})
+	}
+	for _, lost := range objectFiles(store)[:2] {
+		must(t, os.Remove(lost))
+	}
+	c.succeed("topic", "alter", "t", "--config", "local.retention.ms=1")
+	c.awaitCold("t", 1)
+	c.checkRecords("t", records)
+}

@@ -205,7 +205,7 @@ func decodedDownload[T interface{ MemoryBytes() int }](k kind, s logview.Section
 
 func manifestDownload(t *logview.Tier) *Download {
 	return decodedDownload(kindManifest, t.Manifest, func(s logview.Store) (*remote.Manifest, error) {
-		return remote.SalvageManifest(s, t, time.Time{}) // readers need no age
+		return remote.SalvageForReading(s, t)
 	})
 }
 

@@ -1,0 +1,73 @@
+package remote
+
+import (
+	"errors"
+	"path"
+	"time"
+
+	"github.com/troupe-broker/troupe/persistence/logview"
+)
+
+// statsPerListing is about how many requests for a size cost as much as a listing.
+const statsPerListing = 12
+
+// FindMissing returns the first offset of each missing or short object that begins at the offsets
+// from first up to below. It reads no records. Objects that no manifest leads to count as missing.
+func FindMissing(store logview.Store, t *logview.Tier, first, below int64) (missing []int64, err error) {
+	first = max(first, t.Start)
+	entries, err := entriesBetween(store, t, first, below)
+	if IsDamaged(err) {
+		return []int64{first}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	sizes, err := listSizes(store, entries)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		if e.CheckSize(sizes[e.Section.Object]) == nil {
+			continue
+		}
+		o, err := store.Stat(e.Section.Object)
+		if err != nil && !errors.Is(err, logview.ErrNoObject) {
+			return nil, err
+		}
+		if e.CheckSize(o.Size) != nil {
+			missing = append(missing, max(e.Base, first))
+		}
+	}
+	return missing, nil
+}
+
+func entriesBetween(store logview.Store, t *logview.Tier, first, below int64) (entries []Entry, err error) {
+	m, err := SalvageManifest(store, t, time.Time{})
+	if m == nil {
+		return nil, err
+	}
+	err = m.visit(store, first, func(e Entry) (open bool, err error) {
+		if n, _ := ParseName(e.Section.Object); !e.IsPage() && n.Base >= first && e.Base < below {
+			entries = append(entries, e)
+		}
+		return e.Base < below, nil
+	})
+	return entries, err
+}
+
+// listSizes returns the sizes of objects by name; nil if separate requests are cheaper. Names begin
+// with their offsets, so the listing has few other objects.
+func listSizes(store logview.Store, entries []Entry) (map[string]int64, error) {
+	if len(entries) <= statsPerListing {
+		return nil, nil
+	}
+	first, last := entries[0].Section.Object, entries[len(entries)-1].Section.Object
+	if path.Dir(first) != path.Dir(last) {
+		return nil, nil
+	}
+	sizes := map[string]int64{}
+	return sizes, store.List(first[:sharedPrefix(first, last)], func(o logview.Object) error {
+		sizes[o.Name] = o.Size
+		return nil
+	})
+}
