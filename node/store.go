@@ -44,6 +44,9 @@ type nodeStore struct {
 	raw      objstore.Store
 	meter    *objstore.Meter
 	guard    *objstore.Guard
+	twins    *objstore.TwinGuard
+	// start is nil until the node has registered.
+	start atomic.Pointer[objstore.Start]
 	// limited is what actors use. It also counts the calls that wait for the guard.
 	limited *objstore.Meter
 	// startFailure is why the store did not answer at the start.
@@ -94,7 +97,8 @@ func (n *Node) openStore(l setting.Layers) error {
 	s.meter = objstore.NewMeter(s.raw, math.MaxInt)
 	s.guard = objstore.NewGuard(s.meter, n.storeOwner)
 	_, s.guard.IsMounted = s.raw.(*objstore.Directory)
-	s.limited = objstore.NewMeter(s.guard, StoreOffloads)
+	s.twins = &objstore.TwinGuard{Guard: s.guard, Self: s.start.Load, Registered: n.registeredIncarnation}
+	s.limited = objstore.NewMeter(s.twins, StoreOffloads)
 	n.store = s
 	witness := new(objstore.Witness)
 	s.startFailure = n.awaitStore(func() error {
@@ -165,6 +169,7 @@ func (n *Node) claimStore() error {
 		return nil
 	}
 	n.compareWitness()
+	n.beginTwinWatch()
 	err := s.startFailure
 	if err == nil {
 		err = n.awaitStore(s.guard.CheckNow)
@@ -185,6 +190,7 @@ func (n *Node) claimStore() error {
 		go n.watchStore([]error{err}, nil)
 		return nil
 	}
+	_ = n.awaitStore(s.twins.Watch) // watchTwins repeats it
 	go n.watchStore(nil, nil)
 	return n.checkMovedStore()
 }

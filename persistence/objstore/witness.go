@@ -14,7 +14,8 @@ import (
 const (
 	// witnessName has a Witness. A late write only lowers its index.
 	witnessName = ClaimPrefix + "index"
-	// CopiedName is written by a cluster that is behind the witness. Only an operator deletes it.
+	// CopiedName is written by a cluster that is behind the witness, or by a TwinGuard. Only an
+	// operator deletes it.
 	CopiedName = ClaimPrefix + "copied"
 )
 
@@ -27,6 +28,10 @@ const (
 // ErrCopied is the error of a deletion while the object CopiedName exists.
 var ErrCopied = errors.New("an older copy of this cluster has started on the object store: " +
 	"make sure that only one of the two uses it, then delete the object " + CopiedName)
+
+func markCopied(s logview.Store) error {
+	return putShared(s, CopiedName, []byte(ErrCopied.Error()+"\n"))
+}
 
 // Witness is an index that a cluster's metadata has reached.
 type Witness struct {
@@ -71,7 +76,7 @@ type witnessWriter struct {
 // witness.
 func (w *witnessWriter) update(s logview.Store, owner Owner, claims *Claims) error {
 	if owner.IsCopy && !w.hasMarked {
-		if err := putShared(s, CopiedName, []byte(ErrCopied.Error()+"\n")); err != nil {
+		if err := markCopied(s); err != nil {
 			return err
 		}
 		w.hasMarked = true

@@ -86,6 +86,31 @@ func TestACopyOfTheDisksDeletesNoObject(t *testing.T) {
 	wait.NoError(t, patience, func() error { return lacks(fmt.Sprint(objectFiles(store)), "[]") })
 }
 
+// The original is idle after the snapshot, so the start of the copy looks like a restart.
+func TestADrillBesideAnIdleOriginalDeletesNoObject(t *testing.T) {
+	c, store := stoppedWithObjects(t)
+	original := c.Node(1)
+	settings := []string{"--set", "remote.storage.url=file://" + store,
+		"--set", "remote.storage.collect.interval.ms=4000"}
+	original.Args = append(original.Args, settings...)
+	original.Start()
+	original.Signal(syscall.SIGSTOP)
+	drill := broker.New(t, copyOf(t, original.Data), settings...)
+	original.Signal(syscall.SIGCONT)
+	drill.Start()
+	_, err := kadm.NewClient(drill.NewClient(t)).DeleteRecords(t.Context(), kadm.Offsets{"t": {0: {At: 3}}})
+	must(t, err)
+	wait.NoError(t, patience, func() error { return lacks(drill.Log(), "deleted from the object store") })
+	if left := objectFiles(store); len(left) != 3 {
+		t.Fatalf("the store has %q", left)
+	}
+	wait.NoError(t, patience, func() error { return lacks(drill.Log(), objstore.CopiedName) })
+	c.awaitFinding("store-copied")
+	if got := len(original.ReadAll(t, "t", 1)); got != 3 {
+		t.Errorf("the original has %d records", got)
+	}
+}
+
 func TestAnIncompleteCopyOfTheStoreIsRefused(t *testing.T) {
 	c, store := stoppedWithObjects(t)
 	n := c.Node(1)
