@@ -61,7 +61,7 @@ func (n nodeFacts) failedDir() (logDir, bool) {
 func (n nodeFacts) hasDiskFault() bool {
 	_, full := n.fullDir()
 	_, failed := n.failedDir()
-	return full || failed || n.disk().Syncing >= hangingSync
+	return full || failed || isOutOfInodes(n.disk()) || n.disk().Syncing >= hangingSync
 }
 
 // checkDisks returns the worst finding about each node's syncs, and that about its space.
@@ -74,11 +74,15 @@ func (f *clusterFacts) checkDisks() (findings []Finding) {
 				Remedy: "Check the kernel's log and start the node again. If the disk is broken, replace it: see docs/nodes.md."}))
 			continue
 		}
-		if d, full := n.fullDir(); full {
+		if d, full := n.fullDir(); full && !lacksOnlyInodes(n.disk()) {
 			findings = append(findings, f.diskFull(m.ID, d))
 			continue
 		}
-		findings = slices.Concat(findings, f.checkSyncs(m.ID, n.disk()), f.checkSpace(m.ID))
+		shortage := f.checkSpace(m.ID)
+		if len(shortage) == 0 || isOutOfInodes(n.disk()) {
+			shortage = f.checkInodes(m.ID, n.disk())
+		}
+		findings = slices.Concat(findings, f.checkSyncs(m.ID, n.disk()), shortage)
 	}
 	return findings
 }

@@ -72,3 +72,18 @@ func TestDiagnoseADiskWithACappedTopic(t *testing.T) {
 		{"tiered", tiered(capped(9, 18, 3, 0)), "warning disk-filling", "uploaded by then. []"},
 	})
 }
+
+func TestDiagnoseInodes(t *testing.T) {
+	left := func(inodes, bytes int64, isFull bool) func(*clusterFacts, *NodeVitals) {
+		return func(_ *clusterFacts, v *NodeVitals) {
+			v.Disk = vitals.Disk{Size: 2 << 30, Free: bytes, Full: isFull, Inodes: 1000, FreeInodes: inodes}
+		}
+	}
+	runDiagnosisCases(t, []diagnosisCase{
+		{"none", left(0, 1<<30, false), "critical disk-full", "0 of 1000 inodes"},
+		{"a write has failed", left(1, 1<<30, true), "critical disk-full", "out of inodes"},
+		{"no space either", left(0, 0, true), "critical disk-full", "is full"},
+		{"few", left(49, 1<<30, false), "warning disk-filling", "nearly out of inodes"},
+		{"enough", left(50, 1<<30, false), "", ""},
+	})
+}

@@ -211,10 +211,9 @@ func isSameStore(a, b *vitals.Store) bool {
 func (f *clusterFacts) checkObjects() []Finding {
 	found := Finding{Kind: FindingDamagedObject, Severity: SeverityCritical,
 		Summary: "Objects in the store are damaged or missing, so their records cannot be read.",
-		Remedy: "Restore the objects from an earlier version or a copy of the bucket; this finding then clears within a minute. " +
-			"Otherwise move consumers past the offsets. " +
-			"The disk of another replica or a backup may still have the records: elect that replica, and copy them. " +
-			"As a last resort, delete each partition's records up to that point, which also removes them from all disks:"}
+		Remedy: "From feature level 6 on, a replica that has all records of an object uploads it again. " +
+			"If this finding lasts for more than a minute, restore the objects from an earlier version or a copy " +
+			"of the bucket. Otherwise move consumers past the offsets; a backup may still have the records."}
 	var ranges []vitals.DamagedRange
 	var unnamed []string
 	for _, m := range f.Nodes {
@@ -247,9 +246,9 @@ func (f *clusterFacts) checkObjects() []Finding {
 	}
 	found.Topics = slices.Compact(found.Topics)
 	found.Evidence = append(firstLines(found.Evidence), unnamed...)
-	if len(cuts) == 0 {
-		found.Remedy = "Restore the objects from an earlier version or a copy of the bucket."
-	} else {
+	if len(cuts) > 0 {
+		found.Remedy += " As a last resort, delete each partition's records up to that point, " +
+			"which also removes the intact records before it from the store and all disks:"
 		found.Commands = []string{f.command("topic delete-records", cuts)}
 	}
 	return []Finding{found}

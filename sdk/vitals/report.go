@@ -40,6 +40,9 @@ type Disk struct {
 	// Size and Free are the file system's bytes. Size is 0 if they are unknown.
 	Size int64 `json:"size"`
 	Free int64 `json:"free"`
+	// Inodes is how many files the file system can have; 0 if that is unknown or unlimited.
+	Inodes     int64 `json:"inodes,omitempty"`
+	FreeInodes int64 `json:"free_inodes,omitempty"`
 	// Full is set while records are refused, which begins when Free falls below Reserve.
 	Full    bool  `json:"full"`
 	Reserve int64 `json:"reserve"`
