@@ -142,6 +142,8 @@ func (p *Partition) applyFetched(c stage.Context, m *message.ReplicaFetched) {
 	p.applyEffects(c, p.replica.SetLeaderHighWatermark(max(m.HighWatermark, m.LogStart)))
 	p.followLogStart(c, m.LogStart)
 	quiet := len(m.Batches) > 0 && p.fetcher.recordsArrived(m, c.Link(p.replica.Leadership().Leader).RoundTrip, c.Now())
+	// On probation a sync may take seconds, for which a leader with a full window would send nothing.
+	quiet = quiet && !p.replica.OnProbation()
 	if quiet && p.replica.Leadership().Config.Fsync && p.commits.pending() {
 		return // reportSynced follows
 	}
