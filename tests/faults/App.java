@@ -2,6 +2,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -15,10 +16,14 @@ public class App {
     public static void main(String[] args) throws InterruptedException {
         String bootstrap = args[0], topic = args[1];
         int partitions = Integer.parseInt(args[2]), me = Integer.parseInt(args[3]), pace = Integer.parseInt(args[4]);
-        new Thread(() -> consume(bootstrap, topic)).start();
+        Map<String, Object> settings = new HashMap<>(Map.of("bootstrap.servers", bootstrap));
+        for (int i = 5; i < args.length; i++) {
+            String[] setting = args[i].split("=");
+            settings.put(setting[0], setting[1]);
+        }
+        new Thread(() -> consume(new HashMap<>(settings), topic, topic + "-" + me)).start();
         Thread stdin = new Thread(App::readInput);
         stdin.start();
-        Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap);
         try (var producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer())) {
             for (long next = 0; stdin.isAlive(); next++) {
                 for (int p = 0; p < partitions; p++) {
@@ -34,9 +39,8 @@ public class App {
         System.out.println("flushed");
     }
 
-    static void consume(String bootstrap, String topic) {
-        Map<String, Object> settings =
-            Map.of("bootstrap.servers", bootstrap, "group.id", topic + "-java", "auto.offset.reset", "earliest");
+    static void consume(Map<String, Object> settings, String topic, String group) {
+        settings.putAll(Map.of("group.id", group, "auto.offset.reset", "earliest"));
         try (var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
             consumer.subscribe(List.of(topic));
             while (true) {

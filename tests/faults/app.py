@@ -1,12 +1,13 @@
 """Writes numbered records to each partition of a topic at a steady pace, and reads the topic in a group.
-Timeouts and retries are librdkafka's defaults. The producer stops when standard input ends. It prints:
+Timeouts and retries are librdkafka's defaults, unless a setting changes them for producer and consumer.
+The producer stops when standard input ends. It prints:
 
     ack PARTITION OFFSET NUMBER NANOSECONDS     the offset is -1 if it is unknown
     got PARTITION OFFSET
     failed REASON
     flushed                                     all records are answered
 
-usage: app.py BOOTSTRAP TOPIC PARTITIONS PRODUCER PACE_MS
+usage: app.py BOOTSTRAP TOPIC PARTITIONS PRODUCER PACE_MS [NAME=VALUE...]
 """
 import os
 import struct
@@ -18,7 +19,8 @@ from functools import partial
 from confluent_kafka import Consumer, Producer
 
 bootstrap, topic = sys.argv[1:3]
-partitions, me, pace = map(int, sys.argv[3:])
+partitions, me, pace = map(int, sys.argv[3:6])
+settings = {"bootstrap.servers": bootstrap, **dict(setting.split("=") for setting in sys.argv[6:])}
 
 
 def report(line):
@@ -26,7 +28,7 @@ def report(line):
 
 
 def consume():
-    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": f"{topic}-rd", "auto.offset.reset": "earliest"})
+    consumer = Consumer({**settings, "group.id": f"{topic}-{me}", "auto.offset.reset": "earliest"})
     consumer.subscribe([topic])
     while True:
         msg = consumer.poll(1)
@@ -42,7 +44,7 @@ def answered(number, sent, err, msg):
 threading.Thread(target=consume).start()
 stdin = threading.Thread(target=sys.stdin.read)
 stdin.start()
-producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True})
+producer = Producer({**settings, "enable.idempotence": True})
 number = 0
 while stdin.is_alive():
     for p in range(partitions):

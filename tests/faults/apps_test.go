@@ -62,16 +62,8 @@ func startApps(t *testing.T, s *site, topic string, settings ...string) *apps {
 	createTopic(t, s.Cluster, topic, appPartitions, settings...)
 	a := &apps{ledger: newLedger(), t: t, site: s, topic: topic}
 	if isAtLength() {
-		python := pythonWithLibrdkafka()
-		broker.Need(t, python == "", "install confluent-kafka, and name its Python in TROUPE_PYTHON")
-		classpath, err := os.ReadFile(filepath.Join(broker.KafkaTools(t), "..", "classpath"))
-		must(t, err)
-		jars := regexp.MustCompile(`[^:]*/(kafka-clients|slf4j-api|snappy-java)-[\d.]*jar`).FindAll(classpath, -1)
-		a.startProcess("Java", java, "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
-			"-cp", string(bytes.Join(jars, []byte(":"))), "App.java")
-		// On a busy machine the JVM takes minutes to start, and longer beside the other clients.
-		wait.For(t, 5*time.Minute, "the start of Java", func() error { return a.checkServed(time.Time{}) })
-		a.startProcess("librdkafka", librdkafka, python, "app.py")
+		a.startJava("Java", java)
+		a.startLibrdkafka("librdkafka", librdkafka)
 	}
 	a.startFranz()
 	if !s.isKafka {
@@ -166,11 +158,28 @@ func (a *apps) startFranz() {
 	}
 }
 
+func (a *apps) startJava(name string, producer uint32, settings ...string) {
+	classpath, err := os.ReadFile(filepath.Join(broker.KafkaTools(a.t), "..", "classpath"))
+	must(a.t, err)
+	jars := regexp.MustCompile(`[^:]*/(kafka-clients|slf4j-api|snappy-java)-[\d.]*jar`).FindAll(classpath, -1)
+	a.startProcess(name, producer, settings, "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
+		"-cp", string(bytes.Join(jars, []byte(":"))), "App.java")
+	// On a busy machine the JVM takes minutes to start, and longer beside the other clients.
+	wait.For(a.t, 5*time.Minute, "the start of Java", func() error { return a.checkServed(time.Time{}) })
+}
+
+func (a *apps) startLibrdkafka(name string, producer uint32, settings ...string) {
+	python := pythonWithLibrdkafka()
+	broker.Need(a.t, python == "", "install confluent-kafka, and name its Python in TROUPE_PYTHON")
+	a.startProcess(name, producer, settings, python, "app.py")
+}
+
 // startProcess runs App.java or app.py. The latter describes their arguments and output.
-func (a *apps) startProcess(name string, producer uint32, program string, args ...string) {
+func (a *apps) startProcess(name string, producer uint32, settings []string, program string, args ...string) {
 	c, received := a.addKafkaApp(name)
 	command := exec.CommandContext(a.t.Context(), program, append(args, strings.Join(a.site.Addrs(), ","), a.topic,
 		fmt.Sprint(appPartitions), fmt.Sprint(producer), fmt.Sprint(appPace.Milliseconds()))...)
+	command.Args = append(command.Args, settings...)
 	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	var log bytes.Buffer
 	command.Stderr = &log

@@ -95,6 +95,9 @@ The test runs the real binary. It kills and stops processes, fills and deletes t
 network namespaces. Meanwhile unmodified producers (franz-go, and librdkafka through confluent-kafka) write to every partition of a topic
 with idempotence and ` + "`acks=all`" + `, and a consumer reads it. Topics have three replicas, of which two must be in sync. At the end, everything is read back.
 
+**The producers in the first table have request timeouts of about 3 s.** At their defaults, clients
+[wait up to a minute](#a-node-is-killed-or-frozen) for a node that does not respond.
+
 | column | meaning |
 |---|---|
 | lost | records that were acknowledged and are missing |
