@@ -14,7 +14,8 @@ import (
 
 var (
 	probationDesc = prometheus.NewDesc("troupe_node_probation",
-		"1 for each node on probation: disk_hangs, disk_slow, link_unstable or link_cut. Every node reports all.",
+		"1 for each node on probation: disk_hangs, disk_slow, link_unstable, link_cut or follower_slow. "+
+			"Every node reports all.",
 		[]string{"node", "reason"}, nil)
 	diskStallDesc = prometheus.NewDesc("troupe_disk_stall_seconds",
 		"Age of the oldest unfinished read, write or sync in the data directory, in steps of 0.25.", nil, nil)

@@ -129,6 +129,14 @@ func (s *Scenario) drawLastingFault(r *rand.Rand) {
 	}
 }
 
+// drawLastingThrottle turns some isolations, which lastingKinds has twice, into a lack of CPU time.
+func (s *Scenario) drawLastingThrottle(r *rand.Rand) {
+	if l := s.Lasting; l.Kind == Isolate && r.IntN(2) == 0 {
+		l.Kind = Throttle
+		l.CutsRoutes = false
+	}
+}
+
 func (s *Scenario) spreadOverNearRacks() {
 	s.Racks = &Racks{RoundTripMillis: [3]int{1, 2, 1}}
 	for i := range s.Nodes {
@@ -143,6 +151,9 @@ func (s *Scenario) drawOtherNode(r *rand.Rand, than message.NodeID) message.Node
 func (l *Lasting) fillsDisks() bool { return l.Kind == Full || l.Kind == AllFull }
 
 func (l *Lasting) hasSickDisk() bool { return l.Kind == Slow || l.Kind == Hung || l.Kind == Frozen }
+
+// slowsNode reports whether the fault makes a node slow, and leaves it a member of the cluster.
+func (l *Lasting) slowsNode() bool { return l.hasSickDisk() || l.Kind == Throttle }
 
 func (l *Lasting) flaps() bool { return l.Kind == Flapping || l.Kind == Congested }
 
@@ -279,7 +290,7 @@ func (s *Scenario) drawLastingTopic(r *rand.Rand) {
 		}
 		t.Configs["segment.bytes"] = pick(r, "262144", "262144", "1073741824")
 		s.Topics = append(s.Topics, t)
-	case l.hasSickDisk() && r.IntN(3) > 0:
+	case l.slowsNode() && r.IntN(3) > 0:
 		t := lastingTopic(2, 3)
 		if s.Racks != nil {
 			t.Configs[setting.MinInsyncRacks] = "3"

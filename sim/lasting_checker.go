@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/sim/check"
 )
 
@@ -51,6 +52,18 @@ func (r *lastingRun) unhealthy() string {
 	return t.checker.missingReplicas(img)
 }
 
+// awaitedFollower returns a partition of the served topic whose leader waits for the faulty node;
+// empty if there is none.
+func (r *lastingRun) awaitedFollower() string {
+	t, node := r.trial, r.faulty[0].ID
+	for _, of := range t.topics[r.Topic].Partitions {
+		if _, p := t.checker.newestImage.Partition(of.ID()); p.InSync(node) && p.Leader != node {
+			return fmt.Sprintf("%s has the ISR %v", of, p.ISR)
+		}
+	}
+	return ""
+}
+
 // noteAck checks how long a batch has waited for its acknowledgement.
 func (r *lastingRun) noteAck(b *check.Batch) {
 	if r == nil || r.faulty == nil {
@@ -80,12 +93,17 @@ func (r *lastingRun) checkChange(topic *image.Topic, index int, was, p *image.Pa
 	change := fmt.Sprintf("%v into the %s, %s/%d goes from leader %d and ISR %v to leader %d and ISR %v",
 		passed.Round(time.Second), r, topic.Name, index, was.Leader, was.ISR, p.Leader, p.ISR)
 	isStrict := len(t.topics) > r.Topic+1 && topic.Name == t.topics[r.Topic+1].Name
+	isHealthyAndOut := func(n message.NodeID) bool { return n != node && !p.InSync(n) }
 	switch {
 	case r.Kind == AllSlow && (shrinks || p.Leader != was.Leader) && !was.Reassigning():
 		t.fail(check.NoFalseAlarm, "%s.", change)
 	// A frozen node may be fenced. A hang ends before replica.lag.time.max.ms.
-	case (r.Kind == Slow || r.Kind == Hung) && isStrict && shrinks && !was.Reassigning():
+	case r.slowsNode() && r.Kind != Frozen && isStrict && shrinks && !was.Reassigning():
 		t.fail(check.NeededReplicaStays, "%s.", change)
+	case r.Kind == Throttle && p.InSync(node) && !was.InSync(node):
+		t.fail(check.SlowFollowerStepsAside, "%s.", change)
+	case r.Kind == Throttle && slices.ContainsFunc(was.ISR, isHealthyAndOut) && !was.Reassigning():
+		t.fail(check.SlowFollowerStepsAside, "%s.", change)
 	case r.flaps() && p.InSync(node) && !was.InSync(node) && passed < time.Minute:
 		r.readmissions[id]++
 		if n := r.readmissions[id]; n > readmissionsMax {

@@ -47,6 +47,8 @@ func (r *lastingRun) inject() {
 			h.Stall.Ops = append(syncs, vfs.OpWrite, vfs.OpTruncate, vfs.OpCreate, vfs.OpRename, vfs.OpRemove)
 		case Slow, AllSlow:
 			h.Stall = world.Stall{Ops: syncs, Each: time.Duration(r.Amount) * time.Millisecond, Until: time.Hour}
+		case Throttle:
+			r.starve(h)
 		case Full:
 			r.fillDisks()
 		case Kill:
@@ -61,6 +63,14 @@ func (r *lastingRun) inject() {
 			}
 		}
 	}
+}
+
+// starve lets a node's actors run for a tenth of each period, until the faults are over. The links
+// are not paused, since the simulated mesh would take the short pauses for one long silence.
+func (r *lastingRun) starve(h *host) {
+	h.Stage.Pause()
+	r.trial.After(throttlePeriod*9/10, h.Stage.Resume)
+	r.trial.nemesis.later(throttlePeriod, func() { r.starve(h) })
 }
 
 // flap cuts and heals a node's links until the faults are over.

@@ -25,6 +25,8 @@ func (l *Lasting) bounds() lastingBounds {
 	switch {
 	case l.Kind == Slow:
 		b.react = 30 * time.Second
+	case l.Kind == Throttle: // it outlasts a first probation
+		b = lastingBounds{react: time.Minute, write: 2 * time.Second, finish: 30 * time.Second}
 	case l.Kind == AllSlow:
 		b = lastingBounds{react: 30 * time.Second, write: 10 * time.Second, finish: time.Minute}
 	case l.flaps(): // the node may just have been readmitted, and serves its NATS clients slowly
@@ -160,7 +162,7 @@ func (r *lastingRun) outlast() {
 	t, b, term := r.trial, r.bounds(), r.trial.checker.raftTerm
 	r.inject()
 	var strict workload.Client
-	if r.hasSickDisk() && len(t.topics) > r.Topic+1 {
+	if r.slowsNode() && len(t.topics) > r.Topic+1 {
 		spec := t.scenario.lastingWriter("strict-producer", r.Topic+1)
 		spec.PaceMillis = 3000
 		strict = r.startClient(spec)
@@ -172,9 +174,11 @@ func (r *lastingRun) outlast() {
 		broken = check.NoFalseAlarm
 	case Slow:
 		r.pacedFrom = t.Millis()
+	case Throttle:
+		r.require(check.SlowFollowerStepsAside, 0, r.awaitedFollower)
 	}
 	r.serveEveryone(broken, b)
-	if strict != nil && r.Kind == Slow {
+	if strict != nil && (r.Kind == Slow || r.Kind == Throttle) {
 		r.requireServed(check.NeededReplicaStays, strictBound, strict)
 	}
 	if r.Kind == AllSlow && t.checker.raftTerm != term {

@@ -81,11 +81,15 @@ func (d *diskProbe) recordProbe(c stage.Context, m *probeEnded) {
 		d.prober.ProbeFailed()
 		return
 	}
-	var synced int64
+	d.prober.ProbeEnded(c.Now().Sub(m.began), syncedBytes(c))
+}
+
+// syncedBytes returns the size of the appends that this node has made durable.
+func syncedBytes(c stage.Context) int64 {
 	if disk, ok := c.Published(message.DiskAt(c.Self().Node)).(message.SyncCounter); ok {
-		synced = disk.SyncedBytes()
+		return disk.SyncedBytes()
 	}
-	d.prober.ProbeEnded(c.Now().Sub(m.began), synced)
+	return 0
 }
 
 // sendDiskReport sends a report to this node's controller and to the quorum's leader. While the

@@ -238,8 +238,8 @@ func (k *Controller) Receive(c stage.Context) {
 		k.stampsSaved(c, m)
 	case *message.DiskReport:
 		k.receiveDiskReport(c, m)
-	case *message.LinkDown:
-		k.receiveLinkDown(c, m)
+	case *message.LinkDown, *message.PingReport:
+		k.receivePeerReport(c)
 	case *message.WritesBlock:
 		k.setWritesBlock(c, m)
 	case *stage.Terminated:

@@ -44,9 +44,16 @@ func (k *Controller) receiveDiskReport(c stage.Context, m *message.DiskReport) {
 	}
 }
 
-func (k *Controller) receiveLinkDown(c stage.Context, m *message.LinkDown) {
-	if k.leading {
+// receivePeerReport handles a node's report about other nodes.
+func (k *Controller) receivePeerReport(c stage.Context) {
+	if !k.leading {
+		return
+	}
+	switch m := c.Message().(type) {
+	case *message.LinkDown:
 		k.probations.judge.Unreachable(c.Caller().Address.Node, m.Peer)
+	case *message.PingReport:
+		k.probations.judge.Pinged(c.Caller().Address.Node, m)
 	}
 }
 

@@ -26,7 +26,7 @@ const (
 	Level4
 	// Level5 has the probation of sick nodes, and the protection of topics from deletion.
 	Level5
-	// Level6 has the editions of share groups.
+	// Level6 has the editions of share groups, and the probation of slow followers.
 	Level6
 
 	// NewestLevel is the level of this program.
@@ -79,6 +79,9 @@ func RecordLevel(r MetadataRecord) Level {
 			return Level3
 		}
 		return Level(setting.ValueLevel(c.Key, *c.Value))
+	}
+	if p, ok := r.(*ProbationRecord); ok && p.Reason == FollowerSlow {
+		return Level6
 	}
 	if t, ok := r.(*TopicRecord); ok && t.Name == StreamStateTopic {
 		return Level2

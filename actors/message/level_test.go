@@ -25,6 +25,8 @@ func TestLevelsOfRecords(t *testing.T) {
 	}{
 		{&NodeIDsRecord{}, Level1},
 		{&ACLRecord{}, Level2},
+		{&ProbationRecord{Probation: Probation{Reason: LinkCut}}, Level5},
+		{&ProbationRecord{Probation: Probation{Reason: FollowerSlow}}, Level6},
 		{&DelegationTokenRecord{}, Level2},
 		{&PartitionRecord{Unclean: UncleanElections{{LeaderEpoch: 1}}}, Level3},
 		{&PartitionRecord{Emptied: []NodeID{1}}, Level3},

@@ -12,6 +12,7 @@ const (
 	DiskSlow
 	LinkUnstable
 	LinkCut
+	FollowerSlow // needs Level6
 )
 
 // String returns the reason as logs, metrics and vitals show it; empty for NoProbation.
@@ -25,6 +26,8 @@ func (r ProbationReason) String() string {
 		return "link_unstable"
 	case LinkCut:
 		return "link_cut"
+	case FollowerSlow:
+		return "follower_slow"
 	}
 	return ""
 }

@@ -147,6 +147,9 @@ const (
 	wireRemovalPermitted
 	wireSetMirrorWithGroups // SetMirror with CopiedGroups
 	wireNoteAccounts
+	wirePing
+	wirePong
+	wirePingReport
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -249,6 +252,9 @@ func (*DiskRoom) tag() wireTag                { return wireDiskRoom }
 func (*ProbeDisk) tag() wireTag               { return wireProbeDisk }
 func (*DiskReport) tag() wireTag              { return wireDiskReport }
 func (*LinkDown) tag() wireTag                { return wireLinkDown }
+func (*Ping) tag() wireTag                    { return wirePing }
+func (*Pong) tag() wireTag                    { return wirePong }
+func (*PingReport) tag() wireTag              { return wirePingReport }
 
 // Lane is one of the streams between two nodes. There are two, so that large messages do not delay
 // those that keep the cluster alive.
@@ -339,7 +345,7 @@ const schemasBulkMin = 2 << 10
 // LaneOf is the lane that a message takes. Without a message it is Control.
 func LaneOf(m WireMessage) Lane {
 	switch m := m.(type) {
-	case *ReplicaFetch, *FollowerDiskFull, *WriteDeadLetters:
+	case *ReplicaFetch, *FollowerDiskFull, *WriteDeadLetters, *Ping:
 		return Bulk
 	case *ReplicaFetched:
 		if len(m.Batches)+len(m.Producers) > 0 || m.Ahead != nil {
@@ -496,6 +502,9 @@ var newWireMessage = [...]func() WireMessage{
 	wireProbeDisk:               func() WireMessage { return new(ProbeDisk) },
 	wireDiskReport:              func() WireMessage { return new(DiskReport) },
 	wireLinkDown:                func() WireMessage { return new(LinkDown) },
+	wirePing:                    func() WireMessage { return new(Ping) },
+	wirePong:                    func() WireMessage { return new(Pong) },
+	wirePingReport:              func() WireMessage { return new(PingReport) },
 
 	wireReassignPartitionsPlacement: func() WireMessage { return &ReassignPartitions{Placement: MarkExplicit} },
 	wireReplicaFetchAhead:           func() WireMessage { return &ReplicaFetch{AheadBytes: 1} },

@@ -98,6 +98,16 @@ func (p *Partition) serveFetch(c stage.Context, from stage.Caller, m *message.Re
 	p.proposeISR(c)
 	p.serveParkedFetches(c, nil)
 	p.followers.updateSoon(c, &p.replica)
+	reportLateFollowers(c, &p.replica)
+}
+
+// reportLateFollowers has the broker actor probe the followers that are late, and not just distant.
+func reportLateFollowers(c stage.Context, r *replica.Replica) {
+	for _, late := range r.TakeLateFollowers() {
+		if !late.IsOnlyDistant(c.Link(late.Node).RoundTrip) {
+			c.Send(message.BrokerAt(c.Self().Node), &message.FollowerLate{Node: late.Node})
+		}
+	}
 }
 
 // park parks a follower's fetch, and answers the one that it replaces.

@@ -11,6 +11,7 @@ const (
 	DiskSlow     ProbationReason = "disk_slow"
 	LinkUnstable ProbationReason = "link_unstable"
 	LinkCut      ProbationReason = "link_cut"
+	FollowerSlow ProbationReason = "follower_slow"
 )
 
 // Probation describes a node that leads and is in sync only where no other node can take its place.

@@ -8,6 +8,8 @@ var (
 		"With full disks, nodes start, consumers read and commit, and a deletion lets writes go on within the bound.")
 	SlowDiskSetsNoPace = invariant("slow-disk-sets-no-pace",
 		"After the bound, writes do not wait for a disk that is far slower than the others.")
+	SlowFollowerStepsAside = invariant("slow-follower-steps-aside",
+		"A follower that is far slower than its peers leaves the ISR and stays out, and no other replica leaves.")
 	NeededReplicaStays = invariant("needed-replica-stays",
 		"A sick node leaves no ISR that would fall below min.insync.replicas or min.insync.racks.")
 	NoFalseAlarm = invariant("no-false-alarm",

@@ -26,6 +26,10 @@ case isSlow(own) && (j.mostPeers(n, outrunsSlow) || planted.Is("slow-peers-ignor
 `},
 	{"actors/controller/probation/probation.go", `if j.hasUnstableLink(id) {`,
 		`if j.hasUnstableLink(id) && !planted.Is("flapping-ignored") {`},
+	{"actors/controller/probation/probation.go", `if j.isSlowFollower(id) {`,
+		`if j.isSlowFollower(id) && !planted.Is("slow-follower-ignored") {`},
+	{"actors/controller/probation/probation.go", `j.trailsPeers(id, isStillSlower):`,
+		`j.trailsPeers(id, isStillSlower) && !planted.Is("slow-follower-returns"):`},
 	{"actors/controller/probation/probation.go", `if j.hasMostCuts(id) {`,
 		`if j.hasMostCuts(id) && !planted.Is("cut-link-ignored") {`},
 

@@ -1,6 +1,6 @@
-// Package probing decides when a node probes its disk, and sums up the probes.
+// Package probing decides when a node probes its disk, and sums up the probes and its pings.
 //
-// It counts time in ticks. So neither a jump of the clock nor a process that does not get to run
+// Probes count time in ticks. So neither a jump of the clock nor a process that does not get to run
 // looks like a disk that hangs.
 package probing
 

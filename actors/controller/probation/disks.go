@@ -105,20 +105,19 @@ func pace(r *message.DiskReport) time.Duration {
 }
 
 func outrunsHang(own, peer *message.DiskReport) bool {
-	if isBusier(own, peer) && own.Waiting < busyHangAfter {
+	if isBusier(own.BytesPerSecond, peer.BytesPerSecond) && own.Waiting < busyHangAfter {
 		return false
 	}
 	return peer.Probes >= 2 && hangRatio*max(peer.Waiting, peer.Latest) <= own.Waiting
 }
 
 func outrunsSlow(own, peer *message.DiskReport) bool {
-	return isConclusive(peer) && !isBusier(own, peer) && slowRatio*max(peer.Waiting, peer.Mean) <= pace(own)
+	return isConclusive(peer) && !isBusier(own.BytesPerSecond, peer.BytesPerSecond) &&
+		slowRatio*max(peer.Waiting, peer.Mean) <= pace(own)
 }
 
 func isComparable(own, peer *message.DiskReport) bool {
 	return max(own.Waiting, own.Latest) <= recoveredRatio*max(peer.Waiting, peer.Latest)
 }
 
-func isBusier(own, peer *message.DiskReport) bool {
-	return own.BytesPerSecond >= max(busyRate, peer.BytesPerSecond*3/2)
-}
+func isBusier(ownRate, peerRate int64) bool { return ownRate >= max(busyRate, peerRate*3/2) }

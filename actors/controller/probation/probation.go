@@ -1,5 +1,5 @@
-// Package probation decides which nodes are sick, and when they have recovered. Reports of disks
-// and fencings go in, and the record that begins or ends a probation comes out.
+// Package probation decides which nodes are sick, and when they have recovered. Reports of disks,
+// pings and fencings go in, and the record that begins or ends a probation comes out.
 //
 // A node is only ever compared with its peers, so none is sick when all are slow. The state is
 // that of one leader of the quorum: its successor counts a node's healthy time anew.
@@ -50,6 +50,9 @@ type Judge struct {
 type node struct {
 	report     *message.DiskReport
 	reportedAt time.Duration
+	// delays are the node's view of its peers, as of pingedAt.
+	delays   []message.PeerDelay
+	pingedAt time.Duration
 	// fencedAt has the last fencings of the process with this incarnation.
 	fencedAt    []time.Duration
 	incarnation message.TopicID
@@ -93,7 +96,8 @@ func (j *Judge) Advance(step time.Duration, img *image.Image) bool {
 	j.image = img
 	for _, id := range img.NodesOnProbation() {
 		switch n := j.node(id); {
-		case !img.Alive(id) || j.diskVerdict(id) != message.NoProbation || j.cuts(id, 0) > 0:
+		case !img.Alive(id) || j.diskVerdict(id) != message.NoProbation || j.cuts(id, 0) > 0,
+			j.trailsPeers(id, isStillSlower):
 			n.healthyFor = 0
 		case j.keepsUp(id):
 			n.healthyFor += step
@@ -138,6 +142,9 @@ func (j *Judge) verdict(id message.NodeID) message.ProbationReason {
 	}
 	if j.hasMostCuts(id) {
 		return message.LinkCut
+	}
+	if j.isSlowFollower(id) {
+		return message.FollowerSlow
 	}
 	return message.NoProbation
 }

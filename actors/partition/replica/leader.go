@@ -43,6 +43,8 @@ type follower struct {
 	targetEnd  int64
 	targetAt   time.Time
 
+	acks ackTimes
+
 	// reportedEnd and fetchedAt are of the last fetch, and survive changes of the leadership record.
 	// They are only shown to people, and decide nothing.
 	reportedEnd int64
@@ -144,6 +146,7 @@ func (r *Replica) HandleFetch(from message.NodeID, m *message.ReplicaFetch, log 
 		return r.advance(), answer
 	}
 	f.fetched(m, r.end, r.leadership.Config.Fsync, now)
+	r.ackTiming.acknowledged(&f.acks, f.durableEnd(r.leadership.Config.Fsync), now)
 	return r.advance(), nil
 }
 

@@ -39,6 +39,8 @@ type Replica struct {
 	followers []follower
 	// pendingISR is the proposed in-sync set while this node leads.
 	pendingISR pendingISR
+	// ackTiming compares the followers while this node leads.
+	ackTiming ackTiming
 	// epochStart is where this replica's log ended when the leader epoch began.
 	epochStart int64
 	// logStart is the log start that followers are sent. It falls only with a truncation, or to
@@ -185,6 +187,7 @@ func (r *Replica) setLeadership(leadership *message.Leadership, now time.Time) {
 	if !unchanged {
 		r.pendingISR = pendingISR{}
 		r.resigned = false
+		r.ackTiming.reset(r.followers)
 	}
 	old := r.followers
 	r.leadership = leadership
@@ -247,6 +250,7 @@ func (r *Replica) Appended(end int64, now time.Time) Effects {
 	for i := range r.followers {
 		r.followers[i].noteAppend(r.end, end, r.leadership.Config.Fsync, now)
 	}
+	r.ackTiming.start(r.followers, r.leadership.ISR, end, now)
 	journal := r.leadership.Config.Fsync && r.synced >= r.unjournaledEnd
 	if journal {
 		r.journaledEnd = end
