@@ -55,6 +55,7 @@ func (s swarm) drawNodes(r *rand.Rand) {
 	if s.mix.Has(WithLastingFault) {
 		s.Lasting = &Lasting{EndsOthers: true}
 		s.drawLastingFault(r)
+		s.drawLastingThrottle(stream(s.Seed, "swarm/throttle"))
 	} else {
 		if s.Nodes == 0 {
 			s.Nodes = pickInt(r, 1, 3, 3, 3, 3, 4, 5)

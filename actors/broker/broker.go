@@ -84,6 +84,7 @@ type Broker struct {
 	superseded   superseded
 	lostLogs     lostLogs
 	diskProbe    diskProbe
+	peerProbe    peerProbe
 	// leaderless counts the partitions that reportLeaderless has found last.
 	leaderless int
 	// registrationError is why the controller refused the last registration; empty if it did not.
@@ -156,6 +157,7 @@ func (b *Broker) Receive(c stage.Context) {
 		b.registered(c, m)
 	case *message.ImageChanged:
 		b.imageChanged(c, m)
+		b.peerProbe.watchProbations(c, b.image, b.layers)
 	case *message.AssignProducerID:
 		b.assignProducerID(c)
 	case *message.ProducerIDBlock:
@@ -170,6 +172,8 @@ func (b *Broker) Receive(c stage.Context) {
 		b.prepareShutdown(c)
 	case *message.DiskStalled, *message.ProbeDisk, *probeTick, *probeEnded:
 		b.diskProbe.receive(c, b.image, b.layers)
+	case *message.FollowerLate, *message.Ping, *message.Pong, *pingTick:
+		b.peerProbe.receive(c, b.image, b.layers)
 	case *stage.Terminated:
 		b.handleTerminated(c, m)
 	case *checkPeer:

@@ -29,6 +29,9 @@ func (f *clusterFacts) withProbations(findings []Finding) []Finding {
 			continue
 		}
 		at := slices.IndexFunc(findings, func(found Finding) bool {
+			if found.Kind == FindingSlowDisk && m.Probation == string(vitals.FollowerSlow) {
+				return false // pings do not wait for the disk
+			}
 			return explainsProbation(found.Kind) && slices.Contains(found.Nodes, m.ID)
 		})
 		if at >= 0 {
@@ -48,6 +51,9 @@ func (f *clusterFacts) probationFinding(m Node) Finding {
 		cause = "its disk stopped responding"
 	case vitals.DiskSlow:
 		cause = "its disk was far slower than those of the other nodes"
+	case vitals.FollowerSlow:
+		cause = "it acknowledged records and answered pings far later than the other nodes"
+		check = "its CPU for a limit or other load (top, cpu.stat), and its network for packet loss (ss -ti)"
 	case vitals.LinkCut:
 		cause = "it could not reach another node"
 		check = "the firewalls and routes between the nodes"

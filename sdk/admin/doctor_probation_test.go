@@ -23,6 +23,8 @@ func TestDiagnoseSickNodes(t *testing.T) {
 	runDiagnosisCases(t, []diagnosisCase{
 		{"an idle disk", onProbation(vitals.DiskSlow, func(*clusterFacts, *NodeVitals) {}),
 			"warning node-on-probation", "healthy for 1 min. It has had 1 relapse. 6 partitions stop"},
+		{"a slow follower", onProbation(vitals.FollowerSlow, func(*clusterFacts, *NodeVitals) {}),
+			"warning node-on-probation", "its CPU for a limit"},
 		{"a slow disk", onProbation(vitals.DiskSlow, func(_ *clusterFacts, v *NodeVitals) {
 			v.Disk.RecentSyncs = vitals.Syncs{Count: 5, P50: time.Second, Mean: time.Second}
 		}), "warning slow-disk", "(in orders). Node 1 has been on probation for 1 h"},

@@ -359,6 +359,8 @@ var All = []Mutant{
 	{"hang-ignored", Lasting, "A node whose disk hangs does not step aside."},
 	{"slow-disk-ignored", Lasting, "A node whose disk is far slower than the others does not step aside."},
 	{"slow-peers-ignored", Lasting, "A node steps aside although all disks are as slow as its own."},
+	{"slow-follower-ignored", Swarm, "A follower with a tenth of its CPU time stays in sync."},
+	{"slow-follower-returns", Swarm, "A follower returns from its probation although it is still slow."},
 	{"flapping-ignored", Lasting, "A node whose links keep failing is readmitted every time."},
 	{"cut-link-ignored", Lasting, "Two nodes that cannot reach each other both go on leading."},
 	{"producer-kept-waiting", Lasting, "An append waits at a deposed leader until the client's timeout."},
