@@ -138,14 +138,24 @@ func (c *churn) start(t *testing.T, act churnAct) (stop func()) {
 
 const heapPath = "/debug/pprof/heap?gc=1"
 
+// liveHeap returns the bytes in use after two garbage collections; the second empties the pools.
+//
+// The metric of the heap would include the garbage from writing a profile. That grows for hours,
+// because a profile has an entry for each call stack that was ever sampled.
+func liveHeap(t *testing.T, b *broker.Broker) (bytes float64) {
+	fetchPage(t, b, heapPath)
+	_, statistics, _ := strings.Cut(fetchPage(t, b, heapPath+"&debug=1"), "\n# HeapAlloc = ")
+	_, err := fmt.Sscan(statistics, &bytes)
+	must(t, err)
+	return bytes
+}
+
 // sample returns a value for each of resources.
 func (c *churn) sample(t *testing.T) []float64 {
 	metrics := map[string]float64{}
-	var series, files, disk float64
+	var heap, series, files, disk float64
 	for _, b := range c.Nodes {
-		// The second garbage collection empties the pools.
-		fetchPage(t, b, heapPath)
-		fetchPage(t, b, heapPath)
+		heap += liveHeap(t, b)
 		for line := range strings.Lines(fetchPage(t, b, "/metrics")) {
 			if name, text, _ := strings.Cut(strings.TrimSpace(line), " "); name != "#" {
 				value, _ := strconv.ParseFloat(text, 64) // only series without labels are looked up
@@ -158,7 +168,7 @@ func (c *churn) sample(t *testing.T) []float64 {
 			disk += float64(bytes)
 		})
 	}
-	all := []float64{metrics["go_memstats_heap_alloc_bytes"] / 1024, metrics["go_goroutines"],
+	all := []float64{heap / 1024, metrics["go_goroutines"],
 		metrics["process_open_fds"], series, files, disk / 1024}
 	if slices.Contains(all, 0) {
 		t.Fatalf("a resource is missing from the sample %v", all)
