@@ -208,3 +208,30 @@ func TestAFloodOfRefusalsKeepsTheNewest(t *testing.T) {
 		t.Errorf("%d refusals have not expired", len(r.byID))
 	}
 }
+
+// TestOverfullNodeKeepsTheNewestProducers copies logs with far more producers than the node has
+// room for. Only a retry that is two thirds of a replica's share behind can be stored twice.
+func TestOverfullNodeKeepsTheNewestProducers(t *testing.T) {
+	const history = 4 * limit
+	for _, partitions := range []int{1, 3, 20} {
+		n, kept := newModelNode(partitions), int64(2*limit/3/partitions)
+		isRecognized := func(partition int, id int64) bool {
+			return n.replicas[partition].Check(header(id, 0, 0, 1, id), false).Duplicate
+		}
+		for partition := range partitions {
+			for id := range int64(history) {
+				n.replicas[partition].Append(header(id, 0, 0, 1, id), noon)
+				n.count(partition, noon)
+				if !isRecognized(partition, max(id-kept, 0)) {
+					t.Fatalf("%d partitions: producer %d is evicted after %d others", partitions, id-kept, kept)
+				}
+			}
+		}
+		n = n.restarted(t, history, noon)
+		for partition := range partitions {
+			if !isRecognized(partition, history-1-kept) || isRecognized(partition, 0) {
+				t.Errorf("partition %d of %d has kept the wrong producers", partition, partitions)
+			}
+		}
+	}
+}
