@@ -25,7 +25,7 @@ func (e *sourceEditions) refresh(ctx context.Context, source kmsg.Requestor, cut
 	if e.level > message.Level4 || len(cut.GroupSettings) == 0 {
 		return nil
 	}
-	switch isBelow, err := level.IsBelow(ctx, namedRequestor{source}, int16(message.Level5)); {
+	switch isBelow, err := level.IsBelow(ctx, source, int16(message.Level5)); {
 	case err != nil:
 		return fmt.Errorf("the source does not report its feature level: %w", err)
 	case isBelow:
@@ -34,19 +34,6 @@ func (e *sourceEditions) refresh(ctx context.Context, source kmsg.Requestor, cut
 		e.level = message.Level5
 	}
 	return nil
-}
-
-// namedRequestor adds the client's software to ApiVersions, without which a broker refuses it.
-// franz-go does that only for requests that may go to any broker.
-type namedRequestor struct{ to kmsg.Requestor }
-
-// Request implements kmsg.Requestor.
-func (n namedRequestor) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
-	if versions, ok := q.(*kmsg.ApiVersionsRequest); ok {
-		versions.ClientSoftwareName = "kgo"
-		versions.ClientSoftwareVersion = "unknown"
-	}
-	return n.to.Request(ctx, q)
 }
 
 // keep returns the settings with which a group of the source has the same edition here. A cluster
