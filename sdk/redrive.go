@@ -57,13 +57,16 @@ type Letter struct {
 	Time      time.Time
 	// HandlerError is the last error of a queue's Go handler; empty if there is none.
 	HandlerError string
+	// Addressed is set if other share groups skip the returned job. Consumer groups still get it.
+	Addressed bool
 	// Err is set if the letter cannot be returned. Later calls try it again.
 	Err error
 }
 
 // Redrive returns the dead letters of a group to the partitions that they came from, as new records
-// without the dead letters' headers. Other groups of these topics get the records again too. It
-// ends with the letters that existed at its start, and returns how many it has written.
+// without the dead letters' headers. Other groups of these topics get the records again too, but
+// see [Letter.Addressed]. It ends with the letters that existed at its start, and returns how many
+// it has written.
 //
 // No letter is returned twice: its transactions keep its place as the offsets of the group
 // NAME.redrive, which is also their transactional ID. Letters that the options leave out stay for
@@ -82,7 +85,8 @@ func (c *Client) Redrive(ctx context.Context, group string, options RedriveOptio
 		return 0, errNotIdempotent
 	}
 	r := &redrive{client: c, admin: kadm.NewClient(c.producer), group: group, options: options,
-		filter: newLetterFilter(options), headers: groupLetterHeaders, partitions: map[string]int{}}
+		filter: newLetterFilter(options), headers: groupLetterHeaders, partitions: map[string]int{},
+		compacted: map[string]bool{}}
 	r.picker = fetch.Picker{Kafka: c.producer, Decompressor: c.producer.OptValue(kgo.WithDecompressor).(kgo.Decompressor)}
 	r.openPool()
 	defer func() { r.pool.close() }()
@@ -112,7 +116,10 @@ type redrive struct {
 	// their max.message.bytes.
 	partitions map[string]int
 	limits     sync.Map
+	compacted  map[string]bool
 	returned   int
+	// addresses is set if jobs can return to their share group alone.
+	addresses bool
 	// leavesKinds: the present partition may have letters that stay because of their kind.
 	leavesKinds bool
 }
@@ -124,6 +131,9 @@ func (r *redrive) run(ctx context.Context) error {
 	topics, err := r.findTopics(ctx)
 	if err == nil {
 		err = r.holdFilter(ctx)
+	}
+	if err == nil {
+		err = r.checkAddressing(ctx)
 	}
 	if err != nil {
 		return err

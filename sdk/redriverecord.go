@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -72,6 +73,7 @@ func (r *redrive) restore(ctx context.Context, from *kgo.Record, letter *Letter)
 	if r.options.IgnoreBadTimes && hasBadTime(letter) {
 		record.Headers = slices.DeleteFunc(record.Headers, isTimeHeader)
 	}
+	letter.Addressed = r.address(record)
 	if int(letter.Partition) < partitions { // otherwise the topic was created again with fewer
 		partitioner.Choose(record, letter.Partition)
 	}
@@ -117,7 +119,8 @@ func (r *redrive) learnTopic(ctx context.Context, topic string) (int, error) {
 	r.partitions[topic] = partitions
 	const name = "max.message.bytes"
 	// Without the right to read it, the client's own limit applies.
-	settings, _ := topicSettings(ctx, r.client.producer, topic, name)
+	settings, _ := topicSettings(ctx, r.client.producer, topic, name, "cleanup.policy")
+	r.compacted[topic] = strings.Contains(settings["cleanup.policy"], "compact")
 	if limit, err := strconv.ParseInt(settings[name], 10, 32); err == nil {
 		r.limits.Store(topic, int32(limit))
 	}

@@ -124,6 +124,15 @@ type indexPart struct {
 	gaps []delivery.Gap
 }
 
+// recipient returns the zero value for a compacted topic. A redriven job replaces the records of
+// its key there, so no group may skip it.
+func (p *partition) recipient(group string) delivery.Recipient {
+	if p.isCompacted {
+		return delivery.Recipient{}
+	}
+	return delivery.Recipient{Topic: p.topicName(), Group: group}
+}
+
 // index reads the next part of the log into the index, if that is wanted.
 func (g *group) index(c stage.Context, r *reader) {
 	if g.state == nil || g.usedAt.IsZero() || g.indexing || r.view == nil || c.Now().Before(g.retryAt) {
@@ -138,8 +147,10 @@ func (g *group) index(c stage.Context, r *reader) {
 	from := state.Unindexed()
 	g.indexing = true
 	headersSuffice := !delivery.DecodesRecords(rules)
+	recipient := r.recipient(g.name)
 	r.read(c, span{offset: from, limit: limit, withAborted: rules.ReadCommitted, headersSuffice: headersSuffice},
 		func(part delivery.Batches) any {
+			part.For = recipient
 			scanned := delivery.Scan(part, rules, now)
 			return indexPart{scanned, delivery.FindGaps(part, from, scanned.Next)}
 		},

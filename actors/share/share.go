@@ -49,6 +49,8 @@ type partition struct {
 	view  logview.View
 	// layers are the broker's settings at image.
 	layers setting.Layers
+	// isCompacted is the topic's cleanup policy at image.
+	isCompacted bool
 	// pending has the continuation of each request without an answer.
 	pending map[stage.RequestID]func(c stage.Context, answer any)
 }
@@ -156,6 +158,7 @@ func (s *Share) refresh(c stage.Context) bool {
 	s.image = img
 	if changed {
 		s.layers = img.Layers(node, s.static)
+		s.isCompacted = img.TopicConfig(img.TopicByID(s.id.Topic), s.layers).CleanupCompact
 		s.removals.metadataChanged(c, &s.partition)
 		for _, g := range s.groups {
 			g.configure(&s.partition)

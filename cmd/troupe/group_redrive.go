@@ -126,6 +126,8 @@ type redriveResult struct {
 	Withheld int `json:"withheld,omitempty"`
 	// distant counts the Letters whose delivery time was too distant.
 	distant int
+	// addressed counts the Letters that other share groups skip.
+	addressed int
 }
 
 // reasonRow counts the letters of a topic with one reason.
@@ -146,6 +148,9 @@ func (r *redriveResult) add(letter sdk.Letter) {
 		return
 	}
 	r.Letters++
+	if letter.Addressed {
+		r.addressed++
+	}
 	if letter.Reason == protocol.DeadDistantTime {
 		r.distant++
 	}
@@ -186,10 +191,14 @@ func (s *redriveFlags) show(c *cobra.Command, result redriveResult) error {
 			row(r.Topic, r.Letters, reason)
 		}
 	})
+	others := "other groups"
+	if result.addressed == result.Letters {
+		others = "other queues skip them, but consumer groups"
+	}
 	if result.DryRun {
-		s.printf(out, "%d would be returned; other groups of these topics would get them again too\n", result.Letters)
+		s.printf(out, "%d would be returned; %s of these topics would get them again too\n", result.Letters, others)
 	} else {
-		s.printf(out, "%d returned; other groups of these topics get them again too\n", result.Letters)
+		s.printf(out, "%d returned; %s of these topics get them again too\n", result.Letters, others)
 	}
 	if result.distant > 0 && !s.options.IgnoreBadTimes {
 		s.printf(out, "%s will die again if the delay is still above the queue's maximum; "+

@@ -16,9 +16,9 @@ func newQueueRedrive() *cobra.Command {
 	return s.command(&cobra.Command{
 		Short: "Send a share group's dead letters back to their original topics",
 		Long: `Return the dead letters of a share group to the partitions that they came from, as new records with a new timestamp and without the
-headers __dlq.errors.*. Their delays and their time to live begin again. The group can keep running. Other groups that read these
-topics receive the records again too. If a dead letter does not include the original record, the record is read from its topic,
-which must still have it.
+headers __dlq.errors.*. Their delays and their time to live begin again. The group can keep running.
+Other queues skip the records, unless the output says otherwise. Consumer groups receive them again.
+If a dead letter does not include the original record, the record is read from its topic, which must still have it.
 
 ` + redriveHelp,
 		Example: `  troupe queue redrive workers --dry-run

@@ -22,6 +22,9 @@ import (
 func TestRedrive(t *testing.T) {
 	startNode(t).runAll(t, []scenario{
 		{"kinds of letters", redriveOfKinds},
+		{"other queues", redriveBesideAnotherQueue},
+		{"compacted topic", redriveIntoACompactedTopic},
+		{"copied header", copiedRedriveHeader},
 		{"recreated source", redriveFromARecreatedTopic},
 		{"recreated target", redriveOfARecreatedTarget},
 		{"refused letters", redriveOfRefusedLetters},
@@ -52,6 +55,50 @@ func (q *queue) letterFor(offset int, reason string, headers ...string) *kgo.Rec
 		protocol.DeadOffsetHeader+"="+strconv.Itoa(offset), protocol.DeadMessageHeader+"="+reason)...)
 	r.Topic = q.deadLetterTopic()
 	return r
+}
+
+func redriveBesideAnotherQueue(q *queue) {
+	q.keepDeadLetters()
+	other := q.otherGroup("share.auto.offset.reset=earliest")
+	q.produce(job("a"))
+	m, bystander := q.newMember(), other.newMember()
+	m.gets("0")
+	m.acknowledge(one(0, reject))
+	bystander.gets("0")
+	bystander.acknowledge(one(0, accept))
+	q.deadLetters(1)
+	out := q.redrivePrints("1 returned")
+	m.gets("1")
+	bystander.getsNothing()
+	other.awaitProgress(3, 0) // after the transaction's marker
+	other.awaitTotals(protocol.QueueTotals{})
+	if !strings.Contains(out, "other queues skip them") {
+		q.Errorf("the output is %s", out)
+	}
+}
+
+// produceAddressed writes a job with the header of a redrive, in a transaction that stays open.
+func (q *queue) produceAddressed(address string) {
+	producer := q.newProducer(kgo.TransactionalID(q.group))
+	q.must(producer.BeginTransaction())
+	q.produceWith(producer, job("a", protocol.RedrivenForHeader+"="+address))
+}
+
+func redriveIntoACompactedTopic(q *queue) {
+	q.setTopic("cleanup.policy=compact")
+	q.keepDeadLetters()
+	q.produceAddressed(q.topic + "/other")
+	q.newMember().gets("0")
+	q.produce(q.letterFor(0, rejected))
+	q.redrivePrints("1 returned; other groups")
+}
+
+func copiedRedriveHeader(q *queue) {
+	m := q.newMember()
+	q.produce(job("a", protocol.RedrivenForHeader+"="+q.topic+"/other"))
+	m.gets("0")
+	q.produceAddressed("elsewhere/other")
+	m.gets("1")
 }
 
 func redriveOfKinds(q *queue) {

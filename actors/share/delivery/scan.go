@@ -16,6 +16,8 @@ type Batches struct {
 	Aborted []logview.AbortedTxn
 	// Next is the offset at which the next part begins.
 	Next int64
+	// For is the group that reads the part.
+	For Recipient
 }
 
 // scanEntriesMax is the number of entries after which a scan takes no further batch.
@@ -32,17 +34,18 @@ func Scan(part Batches, rules setting.ShareIndex, now int64) (out Scanned) {
 		switch {
 		case b.Attributes().Has(record.Control) || b.Count() == 0:
 		case rules.ReadCommitted && isAborted(b, part.Aborted):
-		case !DecodesRecords(rules) && b.Count() == b.LastOffsetDelta()+1:
+		case !DecodesRecords(rules) && !part.For.maySkip(b) && b.Count() == b.LastOffsetDelta()+1:
 			out.add(b.BaseOffset(), b.NextOffset(), unmarked)
 		default:
-			out.addRecords(b, &rules, now)
+			out.addRecords(b, part.For, &rules, now)
 		}
 	}
 	out.Next = part.Next
 	return out
 }
 
-// DecodesRecords reports whether Scan needs more than the header of a batch without gaps.
+// DecodesRecords reports whether Scan needs more than the header of a batch that has no gaps
+// and is in no transaction.
 func DecodesRecords(rules setting.ShareIndex) bool {
 	return rules.ReadsRecords() || rules.UnlimitedDelays
 }
@@ -55,15 +58,18 @@ func isAborted(b record.Batch, aborted []logview.AbortedTxn) bool {
 
 // addRecords adds each record of a batch. Those that cannot be read are delivered without marks, so
 // that they reach a member or the delivery limit and are not lost in silence.
-func (s *Scanned) addRecords(b record.Batch, rules *setting.ShareIndex, now int64) {
+func (s *Scanned) addRecords(b record.Batch, to Recipient, rules *setting.ShareIndex, now int64) {
 	next := b.BaseOffset()
 	err := eachRecord(b, func(offset int64, r *record.Record) bool {
+		next = offset + 1
+		if to.maySkip(b) && to.skips(r) {
+			return true
+		}
 		m := marksOf(r, rules, now)
 		if m.Due <= now {
 			m.Due = 0 // such records share an entry
 		}
 		s.add(offset, offset+1, m)
-		next = offset + 1
 		return true
 	})
 	if err != nil && next < b.NextOffset() {

@@ -153,7 +153,8 @@ func (s *section) planRedrive(r *web.Request) (*web.Change, error) {
 		command = "queue redrive"
 	}
 	return &web.Change{Question: "Return " + amount + " of " + group + "?", Preview: counted.blocks(r), Button: "Redrive dead letters", Back: back,
-		Lead:     "Dead letters that arrive after this preview are not redriven, and none are deleted. Other groups also receive the records again.",
+		Lead: "Dead letters that arrive after this preview are not redriven, and none are deleted. " +
+			"Other groups may also receive the records again.",
 		Commands: []text.Command{r.Command(command, []string{group}, flags...)},
 		Do: func(r *web.Request) (web.Done, error) {
 			limited, err := s.limitToShown(r, shown, options)
