@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
+	"github.com/troupe-broker/troupe/actors/jetstream/content"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
@@ -18,7 +19,11 @@ type usage struct {
 	inMemory  bool // as the client asked for it: the log is on disk
 	consumers int
 	bytes     uint64
+	// Room is unlimited in a shared topic, whose producers no NATS client may stop.
+	content.Room
 }
+
+var _ message.StreamRoom = usage{}
 
 // publishUsage shows how much the stream holds after this step.
 func (s *Stream) publishUsage(c stage.Context) {
@@ -27,6 +32,9 @@ func (s *Stream) publishUsage(c stage.Context) {
 	}
 	_, bytes := s.index.content.Totals()
 	now := usage{inMemory: s.replica.definition.Stream.Storage == server.MemoryStorage, consumers: len(s.consumers.byName), bytes: bytes}
+	if !s.replica.definition.Shared {
+		now.Room = s.index.content.Room()
+	}
 	if s.usage != now || !s.usageShown {
 		s.usage = now
 		s.usageShown = true

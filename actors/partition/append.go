@@ -46,6 +46,10 @@ func (p *Partition) appendVerified(c stage.Context, from stage.Caller, m *messag
 		p.refuseAppend(c, from, b, p.appendError(message.NotLeaderOrFollower, "an earlier batch is missing"))
 		return
 	}
+	if !fitsStream(c, p.replica.Leadership(), m) {
+		p.refuseAppend(c, from, b, p.appendError(message.PolicyViolation, streamIsFull))
+		return
+	}
 	if id := b.ProducerID(); id >= 0 && !p.producers.Knows(id) &&
 		!p.producers.limit(p.localLog(), &p.replica).admits(c, m.Client, b) {
 		p.refuseAppend(c, from, b, p.appendError(message.NotEnoughReplicas, tooManyProducers))

@@ -160,3 +160,51 @@ func TestKafkaTopicIsRestored(t *testing.T) {
 		}
 	}
 }
+
+func TestFullStreamRefusesKafkaProducers(t *testing.T) {
+	b := startBoth(t)
+	b.runScript(t, `
+		create T "subjects":["t.>"],"discard":"new","max_msgs":2
+		create B "subjects":["b.>"],"discard":"new","max_bytes":40
+		publish b.a 1 => 1
+		publish t.a 1 => 1`)
+	b.wantProduceError(t, "T", "b", nil)
+	b.runScript(t, `messages T => 1:t.a 2:t.b`)
+	b.wantProduceError(t, "T", "c", kerr.PolicyViolation)
+	b.wantProduceError(t, "B", "too-long", kerr.PolicyViolation)
+	b.runScript(t, `
+		messages T => 1:t.a 2:t.b
+		api STREAM.PURGE.T {"filter":"t.a"}
+		messages T => 2:t.b`)
+	b.wantProduceError(t, "T", "d", nil)
+	b.runScript(t, `messages T => 2:t.b 3:t.d`)
+}
+
+func TestKafkaRecordsDisplaceNothingWithDiscardNew(t *testing.T) {
+	b := startBoth(t)
+	b.createTopic(t, 1, "nats.subjects=t.>")
+	b.awaitSubjects(t, "t.>")
+	b.runScript(t, `update T "subjects":["t.>"],"discard":"new","max_msgs":2`)
+	produce(t, b.kafka, kgo.KeyStringRecord("a", ""), kgo.KeyStringRecord("b", ""), kgo.KeyStringRecord("c", ""))
+	b.runScript(t, `
+		messages T => 1:t.a 2:t.b 3:t.c
+		update T "subjects":["t.>"],"discard":"new","max_msgs":2,"description":"d"
+		messages T => 1:t.a 2:t.b 3:t.c
+		update T "subjects":["t.>"],"discard":"new","max_msgs":1
+		messages T => 3:t.c`)
+}
+
+func TestDefaultsThatContradictStreamAreRefused(t *testing.T) {
+	b := startBoth(t)
+	b.createTopic(t, 1, "nats.subjects=t.>")
+	b.awaitSubjects(t, "t.>")
+	b.runScript(t, `
+		create Own "subjects":["own.>"],"max_age":7200000000000
+		update T "subjects":["t.>"],"max_age":3600000000000`)
+	for value, want := range map[string]error{"3599999": kerr.InvalidRequest, "3600000": nil} {
+		r, err := b.admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "log.retention.ms", Value: &value}})
+		if err != nil || !errors.Is(r[0].Err, want) {
+			t.Errorf("log.retention.ms=%s: %v, %v, want %v", value, r, err, want)
+		}
+	}
+}

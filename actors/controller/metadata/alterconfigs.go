@@ -132,7 +132,7 @@ func (t *task) checkCombined(r *message.AlterResource, next image.Overrides) err
 			l.Broker = next
 		}
 		return errors.Join(l.CheckBroker(changed), t.checkInheritedPolicy(l, changed),
-			checkProtectedDefaults(t.image(), r.Name, l))
+			checkProtectedDefaults(t.image(), r.Name, l), checkStreamDefaults(t.image(), r.Name, l))
 	}
 	return nil
 }

@@ -123,7 +123,26 @@ func (t *task) checkStreamPromises(topic string, own, next image.Overrides) erro
 	if next["nats.stream"] == "" {
 		return nil
 	}
-	before, after := setting.TopicFrom(own, t.layers()), setting.TopicFrom(next, t.layers())
+	return checkContradictions(topic, setting.TopicFrom(own, t.layers()), setting.TopicFrom(next, t.layers()))
+}
+
+// checkStreamDefaults refuses defaults of brokers that contradict a stream which inherits them.
+func checkStreamDefaults(img *image.Image, broker string, after setting.Layers) error {
+	before := layersOf(img, broker, after.Static)
+	for topic, own := range img.Configured(message.ResourceTopic) {
+		if own["nats.stream"] == "" {
+			continue
+		}
+		err := checkContradictions(topic, setting.TopicFrom(own, before), setting.TopicFrom(own, after))
+		if err != nil {
+			return fmt.Errorf("%w, or give the topic its own setting", err)
+		}
+	}
+	return nil
+}
+
+// checkContradictions refuses a change that adds a contradiction between a topic and its stream.
+func checkContradictions(topic string, before, after setting.Topic) error {
 	known := config.Contradictions(topic, &before)
 	for _, why := range config.Contradictions(topic, &after) {
 		if !slices.Contains(known, why) {

@@ -107,7 +107,7 @@ func (c *Content) Apply(r *Record) (added index.Message, removed []index.Message
 		removed = c.removeOne(removed, c.applySchedule(r))
 	}
 	removed = c.limitSubject(removed, added.Subject)
-	if r.Unwanted {
+	if r.Unwanted || c.refusesWhenFull() {
 		return added, removed
 	}
 	return added, c.limitTotals(removed)

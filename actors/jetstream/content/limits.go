@@ -11,8 +11,8 @@ import (
 // Lead has limits applied from now on, and removes what exceeds them. The messages that earlier
 // leaders have deleted must be removed before.
 //
-// A limit that refuses new messages removes none here. The stream can be above it only because
-// deletions were not stored in time.
+// A limit that refuses new messages removes none here. The stream can be above it because
+// deletions were not stored in time, or through records of Kafka's producers.
 func (c *Content) Lead() (removed []index.Message) {
 	c.leading = true
 	if !c.Config.DiscardNewPer {
@@ -24,12 +24,20 @@ func (c *Content) Lead() (removed []index.Message) {
 	return removed
 }
 
-// SetConfig installs another configuration, and removes what exceeds its limits.
+// SetConfig installs another configuration, and removes what exceeds its limits. Limits that
+// refuse new messages remove some only when they are lowered.
 func (c *Content) SetConfig(config server.StreamConfig) (removed []index.Message) {
+	lowers := isLower(config.MaxMsgs, c.Config.MaxMsgs) || isLower(config.MaxBytes, c.Config.MaxBytes)
 	c.Config = config
 	c.SetHistory(historyOf(&config))
+	if c.refusesWhenFull() && !lowers {
+		return c.limitSubjects()
+	}
 	return c.limitTotals(c.limitSubjects())
 }
+
+// isLower compares two limits, which apply if they are positive.
+func isLower(limit, than int64) bool { return limit > 0 && (than <= 0 || limit < than) }
 
 const (
 	// historyMax is the highest limit for which the state of a subject lists its messages. Each append
