@@ -185,6 +185,9 @@ type FetchOffsets struct {
 	// RequireStable: an offset in an open transaction is answered with UnstableOffsetCommit
 	// (KIP-447).
 	RequireStable bool
+	// OnlyCopies answers with -1 for the offsets that no mirror has committed. It does not cross
+	// between nodes.
+	OnlyCopies bool
 }
 
 // TopicPartitions lists partitions of one topic.

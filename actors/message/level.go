@@ -26,7 +26,8 @@ const (
 	Level4
 	// Level5 has the probation of sick nodes, and the protection of topics from deletion.
 	Level5
-	// Level6 has the editions of share groups, and the probation of slow followers.
+	// Level6 has the editions of share groups, the probation of slow followers, addressed redrives,
+	// the reports of failovers, placeholders for lost objects and counts of abort markers.
 	Level6
 
 	// NewestLevel is the level of this program.

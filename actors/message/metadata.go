@@ -178,6 +178,7 @@ const (
 	tagMirrorWithGroups
 	tagFormerMirror
 	tagRejoinedPartition
+	tagMirrorWithReports
 )
 
 func (*ClusterRecord) metadataRecord() recordTag         { return tagCluster }
@@ -200,6 +201,9 @@ func (*TierRecord) metadataRecord() recordTag            { return tagTier }
 func (*RestoreRecord) metadataRecord() recordTag         { return tagRestore }
 
 func (r *MirrorRecord) metadataRecord() recordTag {
+	if r.Reports != nil {
+		return tagMirrorWithReports
+	}
 	if r.CopiedGroups != nil {
 		return tagMirrorWithGroups
 	}

@@ -421,6 +421,7 @@ var newRecordWithFields = map[recordTag]func() MetadataRecord{
 	tagFormerMirror:      func() MetadataRecord { return new(FormerMirrorRecord) },
 	tagRejoinedPartition: newRejoinedPartition,
 	tagProbation:         func() MetadataRecord { return new(ProbationRecord) },
+	tagMirrorWithReports: func() MetadataRecord { return &MirrorRecord{Mirror: Mirror{Reports: []string{}}} },
 	tagMirrorWithGroups:  func() MetadataRecord { return &MirrorRecord{Mirror: Mirror{CopiedGroups: []string{}}} },
 }
 

@@ -46,6 +46,7 @@ func everyRecord() []MetadataRecord {
 			[]ACL{{Name: "g"}}}, true},
 		&MirroredPartitionRecord{MirroredPartition: MirroredPartition{Rewind: Rewind{To: 3, AsideFrom: 9}}},
 		&MirrorRecord{Mirror: Mirror{CopiedGroups: []string{"g"}}},
+		&MirrorRecord{Mirror: Mirror{Reports: []string{"{}"}}},
 		&MirrorCutRecord{Mirror: "m", Cut: MirrorCut{Sequence: 2, Millis: 1 << 41, Offsets: "\x00\xff"}},
 		&MirroredTopicRecord{Topic: id, Gone: true, MirroredTopic: MirroredTopic{Mirror: "m", SourceID: TopicID{4}, Promoted: true, Stopped: "why",
 			Settings: []ConfigEntry{{Name: "k", Value: &value}}, CompleteMillis: 5, CaughtUp: true}},

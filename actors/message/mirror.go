@@ -42,6 +42,8 @@ type Mirror struct {
 	// CopiedGroups have offsets from the source, so they lose those that it deletes. They are in
 	// order, and nil below Level5.
 	CopiedGroups []string
+	// Reports describe its failovers, as package mirror encodes them. They are nil below Level6.
+	Reports []string
 }
 
 // MirrorCut is the last cut of a source that all copies have reached.
@@ -259,8 +261,11 @@ func mirrorFields(c *codec, m *Mirror) {
 	list(c, &m.ACLs, aclFields)
 	list(c, &m.MovedGroups, (*codec).string)
 	list(c, &m.PromotedTopics, (*codec).string)
-	if m.CopiedGroups != nil { // the tag shows it
+	if m.CopiedGroups != nil || m.Reports != nil { // the tag shows it
 		list(c, &m.CopiedGroups, (*codec).string)
+	}
+	if m.Reports != nil {
+		list(c, &m.Reports, (*codec).string)
 	}
 }
 

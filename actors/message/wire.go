@@ -150,6 +150,7 @@ const (
 	wirePing
 	wirePong
 	wirePingReport
+	wireSetMirrorWithReports // SetMirror with Reports
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -315,6 +316,9 @@ func (m *AlterDelegationToken) tag() wireTag {
 }
 
 func (m *SetMirror) tag() wireTag {
+	if m.Mirror.Reports != nil {
+		return wireSetMirrorWithReports
+	}
 	if m.Mirror.CopiedGroups != nil {
 		return wireSetMirrorWithGroups
 	}
@@ -497,6 +501,7 @@ var newWireMessage = [...]func() WireMessage{
 	wireRelayAcknowledgements:   func() WireMessage { return new(RelayAcknowledgements) },
 	wireSetMirror:               func() WireMessage { return new(SetMirror) },
 	wireSetMirrorWithGroups:     func() WireMessage { return &SetMirror{Mirror: Mirror{CopiedGroups: []string{}}} },
+	wireSetMirrorWithReports:    func() WireMessage { return &SetMirror{Mirror: Mirror{Reports: []string{}}} },
 	wireAlterMirrorTopics:       func() WireMessage { return new(AlterMirrorTopics) },
 	wireCommitMirrorCut:         func() WireMessage { return new(CommitMirrorCut) },
 	wireProbeDisk:               func() WireMessage { return new(ProbeDisk) },

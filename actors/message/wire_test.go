@@ -27,6 +27,9 @@ func anyWireMessage(t *rapid.T, of wireTag) WireMessage {
 	if m, ok := w.(*CommitOffsets); ok { // it does not cross between nodes
 		m.Expected = nil
 	}
+	if m, ok := w.(*FetchOffsets); ok { // nor does this field
+		m.OnlyCopies = false
+	}
 	if m, ok := w.(*AlterMirrorTopics); ok {
 		for i := range m.Topics {
 			if m.Topics[i].Tails != nil { // no other operation has them

@@ -11,10 +11,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // recheckInterval is how often a group is compared that the source does not list.
@@ -93,6 +95,8 @@ type groupComparison struct {
 	follows func(topic string) bool
 	// isFirst reports whether an earlier conductor may have copied offsets that are not in copied.
 	isFirst func(group string) bool
+	// marked has the offsets that the coordinators here know as copies.
+	marked map[groupPartition]bool
 }
 
 // deleted returns the offsets that the source has deleted, and the groups that keep any others. An
@@ -102,7 +106,8 @@ func (c groupComparison) deleted() (doomed map[string]kadm.TopicsSet, keep map[s
 	for key, at := range c.here {
 		_, exists := c.source[key]
 		before, isCopied := c.copied[key]
-		if exists || !c.follows(key.topic) || (isCopied && at != before) || (!isCopied && !c.isFirst(key.group)) {
+		isEarlierCopy := c.isFirst(key.group) && c.marked[key]
+		if exists || !c.follows(key.topic) || (isCopied && at != before) || (!isCopied && !isEarlierCopy) {
 			keep[key.group] = true
 			continue
 		}
@@ -166,6 +171,7 @@ func (s *groupSync) deleteOffsets(ctx context.Context, groups []string, c groupC
 	}
 	var failed map[string]error
 	c.here, failed = s.link.local.committed(ctx, groups, false)
+	c.marked = s.link.markedCopies(ctx, groups, failed)
 	doomed, keep := c.deleted()
 	done, gone, atSource := map[string]bool{}, map[string]bool{}, s.last().atSource
 	for _, name := range groups {
@@ -193,6 +199,44 @@ func (s *groupSync) deleteOffsets(ctx context.Context, groups []string, c groupC
 		delete(gone, key.group)
 	}
 	return cmp.Or(s.forgetGroups(ctx, gone), firstPassing(failed))
+}
+
+// markedCopies returns the offsets of groups that a mirror has committed here, and adds errors to
+// failed. A coordinator of release 0.5 has no marks, and returns all offsets.
+func (l *link) markedCopies(ctx context.Context, groups []string, failed map[string]error) map[groupPartition]bool {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	marked := map[groupPartition]bool{}
+	for some := range slices.Chunk(groups, offsetsPerRequest) {
+		q := kmsg.NewPtrOffsetFetchRequest()
+		for _, name := range some {
+			g := kmsg.NewOffsetFetchRequestGroup()
+			g.Group = name
+			g.UnknownTags.Set(protocol.OnlyCopiesTag, nil)
+			q.Groups = append(q.Groups, g)
+		}
+		r, err := q.RequestWith(ctx, l.local.kafka)
+		if err != nil {
+			for _, name := range some {
+				failed[name] = err
+			}
+			continue
+		}
+		for _, g := range r.Groups {
+			if err := kerr.ErrorForCode(g.ErrorCode); err != nil {
+				failed[g.Group] = err
+			}
+			for _, t := range g.Topics {
+				if known := l.node.Image().TopicByID(t.TopicID); known != nil {
+					t.Topic = known.Name
+				}
+				for _, p := range t.Partitions {
+					marked[groupPartition{g.Group, partition{t.Topic, p.Partition}}] = p.Offset >= 0
+				}
+			}
+		}
+	}
+	return marked
 }
 
 // deleteOf deletes some offsets of a group, or the whole group.

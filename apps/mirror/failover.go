@@ -28,7 +28,7 @@ type failover struct {
 	turn turn
 }
 
-func (f *failover) run(ctx context.Context, q *protocol.MirrorJob) (*protocol.MirrorPromotion, error) {
+func (f *failover) run(ctx context.Context, q *protocol.MirrorJob, known caveats) (*protocol.MirrorPromotion, error) {
 	if err := f.turn.take(ctx); err != nil {
 		return nil, err
 	}
@@ -44,17 +44,12 @@ func (f *failover) run(ctx context.Context, q *protocol.MirrorJob) (*protocol.Mi
 			return nil, mirrors.MayTakeEffect(q, err)
 		}
 	}
-	o, img := f.watcher.observeHere(ctx)
-	if img == nil {
-		return nil, errDeleted
+	report, img, err := f.assess(ctx, job, named, known)
+	if err != nil {
+		return nil, err
 	}
-	after := f.facts(img, o, named)
-	if copies := job.FailsOver(after.Topics); !after.HasCuts && len(copies) > 0 {
-		after.Transactions = f.readTransactions(ctx, img, copies)
-	}
-	loss, gaps := promotion.EstimateLoss(job, after)
-	result := &protocol.MirrorPromotion{Topics: []string{}, Groups: []string{}, Loss: &loss,
-		Notes: sentences(f.link.name, slices.Concat(d.Reasons, gaps))}
+	result := &protocol.MirrorPromotion{Topics: []string{}, Groups: []string{}, Loss: &report.Loss,
+		Notes: sentences(f.link.name, d.Reasons)}
 	for _, t := range before.Topics {
 		if job.Chooses(t.IsNamed) {
 			result.Topics = append(result.Topics, t.Name)
@@ -63,9 +58,23 @@ func (f *failover) run(ctx context.Context, q *protocol.MirrorJob) (*protocol.Mi
 	if job.IsWhole() {
 		result.Groups = append(result.Groups, f.movedGroups(ctx, img)...)
 	}
+	// Until the mirror ends, copies can go beyond the report of an interrupted attempt.
+	earlier := storedReports(&img.Mirror(f.link.name).Mirror).Of(result.Topics)
+	isFinal := len(report.Topics) == 0 || before.State == message.MirrorFailedOver
+	isRepeated := isFinal && earlier.Cover(report.Topics)
+	if isRepeated {
+		repeatReports(result, earlier, known)
+	} else {
+		result.Notes = append(result.Notes, report.Notes...)
+	}
 	if d.Verdict == promotion.Preview {
 		result.Ends = endsOf(img, result.Topics)
 		return result, nil
+	}
+	if !isRepeated {
+		if err := f.storeReport(ctx, report, known); err != nil {
+			result.Notes = append(result.Notes, fmt.Sprintf("Keep this report, which may not be stored: %v.", err))
+		}
 	}
 	return result, f.finish(ctx, q, job, result)
 }
@@ -97,7 +106,18 @@ func (f *failover) resume(ctx context.Context) error {
 		return nil
 	}
 	defer f.turn.release()
-	return f.promoteAsIs(ctx, promotion.Job{}, selection{})
+	job, all := promotion.Job{}, selection{}
+	if _, m := f.link.mirror(); m != nil && !storedReports(&m.Mirror).Cover(job.FailsOver(f.lastFacts(all).Topics)) {
+		known := f.caveatsOf(all)
+		report, _, err := f.assess(ctx, job, all, known)
+		if err != nil {
+			return err
+		}
+		if err := f.storeReport(ctx, report, known); err != nil {
+			f.link.node.Log.Warn("the failover's report is not stored", "mirror", f.link.name, "err", err)
+		}
+	}
+	return f.promoteAsIs(ctx, job, all)
 }
 
 // promoteAsIs keeps the groups' turn, so no cut moves between the offsets and the promotion.

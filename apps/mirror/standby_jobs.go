@@ -103,8 +103,9 @@ func (c *conductor) failOver(ctx context.Context,
 	if err != nil {
 		return nil, nil, err
 	}
-	gaps, leftOut := s.gapsOf(named), c.watcher.leftOutNotes(named)
-	result, err := c.failover.run(ctx, q)
+	known := c.failover.caveatsOf(named)
+	gaps := known.gaps
+	result, err := c.failover.run(ctx, q, known)
 	if result == nil {
 		return nil, gaps, err
 	}
@@ -112,8 +113,7 @@ func (c *conductor) failOver(ctx context.Context,
 		gaps = gaps.AfterFailover()
 	}
 	img, refusals := c.node.Image(), s.last().streams.refusals
-	result.Notes = slices.Concat(result.Notes, notes, leftOut)
-	result.Loss.WholeTransactions = result.Loss.WholeTransactions && len(leftOut) == 0
+	result.Notes = append(result.Notes, notes...)
 	result.Topics = slices.DeleteFunc(result.Topics, func(name string) bool {
 		if q.DryRun {
 			return refusals[name] != ""

@@ -14,6 +14,7 @@
 //	DescribeCluster              10401  mirroring.Query    mirroring.Reply
 //	DescribeCluster              10500  QueueChange        QueueChanged
 //	OffsetCommit                 10000  expected offsets   absent
+//	OffsetFetch                  10000  empty, in a group  absent
 //	Metadata                     10000  empty              each partition's preferred leader
 //	Metadata                     10001  empty              the mirror's name, in each copy
 //	Metadata                     10002  empty              empty, if the metadata is outdated
@@ -57,6 +58,10 @@ const CopyTag = 10_001
 
 // OutdatedTag asks Metadata whether the node lacks a lease. Only then the response has it too.
 const OutdatedTag = 10_002
+
+// OnlyCopiesTag, in a group of an OffsetFetch, asks for -1 in place of the offsets that no mirror
+// has committed.
+const OnlyCopiesTag = 10_000
 
 // ExpectedOffsetTag makes an OffsetCommit conditional. It is empty in the request. In a partition
 // it has the only offset that the commit may replace, in eight bytes. Without it, there must be

@@ -225,6 +225,9 @@ func TestFailoverSetsAsideWhatFollowsTheLastCut(t *testing.T) {
 		t.Errorf("the loss is %+v, want 7 records set aside", loss)
 	}
 	west.write("orders", 0, "west", 1)
+	if loss := west.failover().Loss; loss.SetAside != 7 || loss.Records != 7 {
+		t.Errorf("the repeated report has the loss %+v", loss)
+	}
 	west.awaitBounds("orders", 0, 11)
 	west.wantSetAside(1, west, numbered("orders", 0, "beyond", 7))
 }

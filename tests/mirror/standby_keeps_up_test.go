@@ -3,6 +3,7 @@
 package mirror
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -41,6 +42,13 @@ func (r *region) wantLeftBehind(source *region, topic string) {
 	p := r.failover()
 	if p.Loss.WholeTransactions || !strings.Contains(strings.Join(p.Notes, " "), topic+" is behind the others") {
 		r.t.Errorf("the failover reports %+v and %q", p.Loss, p.Notes)
+	}
+	r.restart()
+	for _, again := range []protocol.MirrorPromotion{r.preview(), r.failover()} {
+		notes := strings.Join(again.Notes, " ")
+		if !reflect.DeepEqual(again.Loss, p.Loss) || !strings.Contains(notes, topic+" is behind the others") {
+			r.t.Errorf("the repeated failover reports %+v and %q, want %+v", again.Loss, notes, p.Loss)
+		}
 	}
 }
 
@@ -148,10 +156,12 @@ func TestDeletedOffsetsFollow(t *testing.T) {
 	east.commit("whole", "orders", 5)
 	west.awaitOffset("whole", "orders", 5)
 
+	west.commit("away", "other", 3)
 	west.kill()
 	east.troupe("group", "delete", "away")
 	west.StartAll()
 	west.awaitOffset("away", "orders", -1)
+	west.wantOffset("away", "other", 3)
 	west.wantOffset("part", "other", 5)
 	west.wantOffset("own", "orders", 5)
 	west.wantOffset("advanced", "orders", 7)

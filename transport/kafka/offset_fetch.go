@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // offsetFetchAPI serves OffsetFetch, which returns the committed offsets of groups, -1 where there
@@ -81,6 +82,7 @@ func fetchGroup(c stage.Context, r *Request, q *kmsg.OffsetFetchRequestGroup, st
 		return
 	}
 	ask := &message.FetchOffsets{Group: q.Group, Member: stringOrEmpty(q.MemberID), MemberEpoch: q.MemberEpoch, All: q.Topics == nil, RequireStable: stable}
+	_, ask.OnlyCopies = protocol.Field(&q.UnknownTags, protocol.OnlyCopiesTag)
 	for i, t := range topics {
 		if t.code == message.OK {
 			ask.Topics = append(ask.Topics, message.TopicPartitions{Topic: t.name, Partitions: q.Topics[i].Partitions})

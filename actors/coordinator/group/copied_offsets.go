@@ -3,6 +3,8 @@ package group
 import (
 	"slices"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/message"
 )
 
 // copiedExpiry is the expireTime that marks an offset as a mirror's copy: the start of the year
@@ -10,8 +12,22 @@ import (
 //
 // After the promotion, the time at which the retention starts is added to the mark. commitTime
 // cannot carry that time, because checkOffset compares it with unclean elections. Older releases
-// read both marks as a long retention.
+// read all marks as a long retention.
 const copiedExpiry = 253_370_764_800_000
+
+// keptExpiry marks any other offset that follows the source: a copy by an older release, or a
+// commit on the standby. It does not expire either, but does not count as a copy.
+const keptExpiry = copiedExpiry - 1
+
+// marksCopies reports whether a mirror's commit in a topic gets copiedExpiry. This node's image may
+// not list the group among the mirror's yet.
+func (g *Groups) marksCopies(topic string) bool {
+	if g.image == nil || g.image.RecordedLevel() < message.Level5 {
+		return false
+	}
+	t := g.image.Topic(topic)
+	return t != nil && t.IsMirrored()
+}
 
 // followsSource reports whether a mirror maintains a group's offsets in a topic. That ends with the
 // promotion of either.
@@ -37,13 +53,13 @@ func (g *Groups) followsSource(group, topic string) bool {
 //
 // No transaction may be open on the offset, because the new record would win over it in a replay.
 func (g *Groups) updateCopyMark(now time.Time, o *Group, topic string, partition int32) {
-	is, isCopy := o.offsets[topic][partition], g.followsSource(o.name, topic)
-	if isCopy == (is.expireTime == copiedExpiry) {
+	is, follows := o.offsets[topic][partition], g.followsSource(o.name, topic)
+	if follows == (is.expireTime == copiedExpiry || is.expireTime == keptExpiry) {
 		return
 	}
-	is.expireTime = copiedExpiry
-	if !isCopy {
-		is.expireTime += now.UnixMilli()
+	is.expireTime = keptExpiry
+	if !follows {
+		is.expireTime = copiedExpiry + now.UnixMilli()
 	}
 	o.setOffset(topic, partition, is)
 	g.addRecord(offsetRecord(o.name, topic, partition, &is))

@@ -10,6 +10,7 @@ import (
 // newStandby returns a world in which the mirror east copies the topic t and a group's offsets.
 func newStandby(t *testing.T, copiedGroup string) *world {
 	w := newWorld(t, nil)
+	w.apply(&message.FeatureRecord{Name: message.LevelFeature, Level: int16(message.Level5)})
 	w.apply(&message.MirrorRecord{Mirror: message.Mirror{Name: "east", CopiedGroups: []string{copiedGroup}}},
 		&message.MirroredTopicRecord{Topic: w.setTopic("t", 2), MirroredTopic: message.MirroredTopic{Mirror: "east"}})
 	return w
@@ -78,4 +79,21 @@ func TestMembersRestartTheRetentionOfACopy(t *testing.T) {
 	w.gather(1)
 	w.pass(10 * time.Second) // the session ends
 	w.expectFullRetention()
+}
+
+func TestOnlyTheMirrorsCommitsCountAsCopies(t *testing.T) {
+	w := newStandby(t, "g")
+	expectCopy := func(want int64) {
+		t.Helper()
+		w.pass(2 * bounds.RetentionCheckInterval)
+		w.failOver()
+		fetched := w.groups.fetchOffsets(&message.FetchOffsets{Group: "g", All: true, OnlyCopies: true})
+		if got := fetched.Topics[0].Offsets[0].Offset; got != want {
+			t.Errorf("the copied offset is %d, want %d", got, want)
+		}
+	}
+	w.copyOffset()
+	expectCopy(7)
+	w.ask(commit("", -1, 8))
+	expectCopy(-1)
 }

@@ -70,7 +70,7 @@ func (g *Groups) storeOffsets(now time.Time, m *message.CommitOffsets, stale fun
 		if m.Retention > 0 {
 			is.expireTime = is.commitTime + m.Retention.Milliseconds()
 		}
-		if m.Expected != nil && g.followsSource(o.name, c.Topic) { // a mirror's commits are conditional
+		if m.Expected != nil && g.marksCopies(c.Topic) { // a mirror's commits are conditional
 			is.expireTime = copiedExpiry
 		}
 		o.setOffset(c.Topic, c.Partition, is)
@@ -202,7 +202,7 @@ func (g *Groups) fetchOffsets(m *message.FetchOffsets) *message.OffsetsFetched {
 			f := message.FetchedOffset{Partition: p, Offset: -1, LeaderEpoch: -1}
 			if is, ok := o.offsets[t.Topic][p]; m.RequireStable && g.txns.unstable[groupPartition{m.Group, t.Topic, p}] > 0 {
 				f.Code = message.UnstableOffsetCommit
-			} else if ok {
+			} else if ok && (!m.OnlyCopies || is.expireTime == copiedExpiry) {
 				f.Offset = is.offset
 				f.LeaderEpoch = is.leaderEpoch
 				f.Metadata = is.metadata
