@@ -3,6 +3,7 @@ package partition
 import (
 	"errors"
 	"io/fs"
+	"slices"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/partition/producers"
@@ -43,6 +44,8 @@ type logProducers struct {
 	bytesSinceSnapshot int64
 	// incomplete: damage may have hidden batches of producers. No snapshot is written then.
 	incomplete bool
+	// damageEnd is the offset after the first such damage.
+	damageEnd int64
 	// evictedSinceSnapshot counts the evicted producers that the next opening would find again.
 	evictedSinceSnapshot int
 	// leftOut were evicted while the log was read, and are not reported yet.
@@ -77,6 +80,20 @@ func (k *logProducers) saveTiered(c stage.Context, l localLog) {
 	if l.leadership.Tier.HasRecords() && !k.incomplete {
 		k.write(c, l, tieredSnapshotName)
 	}
+}
+
+// resumeSnapshots runs after a deletion. If that has taken the damage, no repair completes the
+// state any more, and without a snapshot the next opening would forget the later batches too. A
+// transaction from before the log start is not saved as open, since its marker may have been lost.
+func (k *logProducers) resumeSnapshots(c stage.Context, l localLog, damaged []logview.Damaged) {
+	remains := func(d logview.Damaged) bool { return d.Next > l.Start() }
+	if !k.incomplete || l.Start() < k.damageEnd || slices.ContainsFunc(damaged, remains) ||
+		k.LastStableOffset(l.End()) < l.Start() {
+		return
+	}
+	k.incomplete = false
+	k.save(c, l)
+	k.saveTiered(c, l)
 }
 
 func (k *logProducers) write(c stage.Context, l localLog, name string) {
@@ -143,7 +160,8 @@ func loadProducers(files vfs.FS, dir string, l *log.Log, loader *producers.Loade
 		})
 	}
 	// The damage was reported when the log was opened. Scan has returned all other batches.
-	if _, damaged := errors.AsType[*logview.Damaged](err); damaged {
+	if d, damaged := errors.AsType[*logview.Damaged](err); damaged {
+		k.damageEnd = d.Next
 		k.incomplete, err = true, nil
 	}
 	loader.Trim(&k.Producers)
