@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -30,6 +31,9 @@ func TestLostEntriesOfAbortsAreRestoredBelowTheRecoveryPoint(t *testing.T) {
 		} else {
 			err = errors.Join(err, f.Truncate(abortSize*chance.Int64N(int64(stored))))
 		}
+		if seed >= 12 { // the count is lost too
+			err = errors.Join(err, unlessMissing(files.Remove(seg.index.path())))
+		}
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -41,6 +45,26 @@ func TestLostEntriesOfAbortsAreRestoredBelowTheRecoveryPoint(t *testing.T) {
 		if again, err := seg.storedAborts(); again != stored {
 			t.Fatalf("seed %d: the file has %d entries, want %d: %v", seed, again, stored, err)
 		}
+	}
+}
+
+func TestIndexesThatAreEmptiedUnderAnOpenLogAreRebuilt(t *testing.T) {
+	files, written, want := abortedLog(t)
+	l, _ := mustOpen(t, Options{FS: files, Config: small(400), RecoveryPoint: written.End()})
+	v, seg := l.View(logview.Bounds{}), l.layout.segments[0]
+	before, err := v.Read(1, l.End(), 1<<20, true)
+	for _, h := range []*handle{&seg.index, seg.aborts} {
+		f, _ := files.Open(h.path())
+		err = errors.Join(err, f.Truncate(0))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if after, err := v.Read(1, l.End(), 1<<20, true); after != before {
+		t.Errorf("a read finds %+v, want %+v: %v", after, before, err)
+	}
+	if got := aborted(t, l); !slices.Equal(got, want) {
+		t.Errorf("the aborted transactions are %+v, want %+v", got, want)
 	}
 }
 

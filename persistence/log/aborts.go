@@ -274,6 +274,7 @@ func (v *view) abortsOf(i int) ([]logview.AbortedTxn, error) {
 	if err != nil {
 		return nil, err
 	}
+	whole = whole && len(all) >= seg.abortCount
 	if !whole || len(all) > 0 && (all[0].LastOffset < seg.base || all[len(all)-1].LastOffset >= seg.bound) {
 		all, err = v.scanAborts(seg.base, seg.bound)
 		if err != nil {

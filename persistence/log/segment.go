@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -50,6 +51,8 @@ type summary struct {
 	count   int
 	entries []entry // nil: they are in the index file
 	damaged []logview.Damaged
+	// abortCount is the number of abort markers that rebuildIndex has found.
+	abortCount int
 }
 
 const (
@@ -108,6 +111,9 @@ func (s *segment) rebuildIndex(r rules) (*summary, error) {
 	sum := &summary{}
 	for {
 		b, err := w.checkedHeader()
+		if err == nil && b.Attributes().Has(record.Control) {
+			b, err = w.checkedBatch()
+		}
 		if err == io.EOF {
 			break
 		}
@@ -121,6 +127,9 @@ func (s *segment) rebuildIndex(r rules) (*summary, error) {
 		}
 		if err != nil {
 			return nil, err
+		}
+		if isAbortMarker(b) {
+			sum.abortCount++
 		}
 		k.add(b, w.pos, r.indexInterval)
 		w.advance(b)
@@ -182,10 +191,11 @@ func (s *segment) view(r rules) (segmentView, error) {
 	return p, nil
 }
 
-// rebuiltView replaces a segmentView whose index file cannot be read. If a truncation has removed
-// the file under an older view, it rebuilds the index in memory.
+// rebuiltView replaces a segmentView whose index file cannot be read. If the file is missing or
+// short, as after a truncation under an older view, it rebuilds the index in memory.
 func (s *segment) rebuiltView(r rules, failed error) (segmentView, error) {
-	if !s.index.removed.Load() || s.log.removed.Load() {
+	isLost := s.index.removed.Load() || errors.Is(failed, io.EOF) || errors.Is(failed, fs.ErrNotExist)
+	if !isLost || s.log.removed.Load() {
 		return segmentView{segment: s}, failed
 	}
 	if _, err := s.rebuildIndex(r); err != nil {

@@ -39,17 +39,17 @@ func (r *recovery) checkSealed(segments []*segment) error {
 		if err != nil {
 			return err
 		}
+		if h.base != seg.base || h.covered != seg.size || h.next != seg.bound {
+			sum, err := seg.summary(r.log.layout.rules)
+			if err != nil {
+				return err
+			}
+			r.report.Quarantine = append(r.report.Quarantine, sum.damaged...)
+			h.abortCount = max(h.abortCount, sum.abortCount)
+		}
 		if err := r.checkAbortCount(seg, h); err != nil {
 			return err
 		}
-		if h.base == seg.base && h.covered == seg.size && h.next == seg.bound {
-			continue
-		}
-		sum, err := seg.summary(r.log.layout.rules)
-		if err != nil {
-			return err
-		}
-		r.report.Quarantine = append(r.report.Quarantine, sum.damaged...)
 	}
 	return nil
 }
