@@ -81,6 +81,8 @@ func (p *Partition) serveFetch(c stage.Context, from stage.Caller, m *message.Re
 			answer = p.replica.EmptyFetched(message.KafkaStorageError, -1)
 			if slices.Contains(p.replica.Leadership().ISR, node) {
 				p.resignLeadership(c, damagedLeaderEvent, &p.repairs.damaged[0])
+			} else if yieldsToEligible(c, p.localLog(), &p.replica, node) {
+				p.proposeISR(c)
 			}
 		}
 		p.producers.attach(answer, &p.replica)

@@ -52,10 +52,21 @@ func (b *handOvers) passedOver(followers []message.NodeID) []message.NodeID {
 func (b *handOvers) resigns(c stage.Context, l localLog, r *replica.Replica) bool {
 	isSelf := func(n message.NodeID) bool { return n == c.Self().Node }
 	followers := slices.DeleteFunc(slices.Clone(l.leadership.ISR), isSelf)
-	isDue := b.count == 0 || c.Now().Sub(l.carried.resignedAt) >= diskFullRetryDelay
-	if !b.handsOver(c.Now(), len(followers) > 0 && isDue) {
+	if !b.handsOver(c.Now(), len(followers) > 0 && c.Now().Sub(l.carried.resignedAt) >= diskFullRetryDelay) {
 		return false
 	}
 	r.PassOver(b.passedOver(followers))
+	return true
+}
+
+// yieldsToEligible reports whether it has made a follower the successor. After a restart of
+// the whole cluster, the damage can keep every follower from joining the ISR.
+func yieldsToEligible(c stage.Context, l localLog, r *replica.Replica, node message.NodeID) bool {
+	isDue := c.Now().Sub(l.carried.resignedAt) >= diskFullRetryDelay
+	if !isDue || !r.YieldTo(node) {
+		return false
+	}
+	l.carried.resignedAt = c.Now()
+	c.Log().Warn(damagedLeaderEvent, "topic", l.leadership.TopicName, "node", node)
 	return true
 }

@@ -83,11 +83,14 @@ func (r *repairs) forgetAbsent(l localLog) bool {
 // damaged here. This log no longer knows their leader epochs, and the follower may have the only
 // intact copy.
 //
-// If that follower is in sync, it should lead instead. If not, it tries again, and this replica
-// meanwhile asks it for the damaged records.
+// If that follower is in sync or eligible, it should lead instead. If not, it tries again, and this
+// replica meanwhile asks it for the damaged records.
 func (r *repairs) truncatesDamaged(m *message.ReplicaFetch, answer *message.ReplicaFetched) bool {
 	from := int64(0)
 	switch {
+	case answer.DivergingEpoch >= 0 && answer.DivergingEpoch < m.LastFetchedEpoch:
+		// Damage just below that offset can hide the follower's epoch, which it would truncate.
+		from = answer.DivergingEnd - 1
 	case answer.DivergingEpoch >= 0:
 		from = answer.DivergingEnd
 	case answer.Code != message.OffsetOutOfRange, m.LogStart >= m.LogEnd:
@@ -285,6 +288,7 @@ func (p *Partition) repairFetched(c stage.Context, m *message.RepairFetched) {
 	if r.recopy.request != 0 && c.Answers() == r.recopy.request {
 		if m.Code == message.NotEnoughReplicas || m.Code == message.ReplicaNotAvailable {
 			r.handOvers = handOvers{} // the last hand-over has found a leader without known damage
+			l.carried.resignedAt = time.Time{}
 		}
 		if r.recopy.answered(c, l, &p.fetcher, m.Code) { // the leader's next answer has the start
 			p.truncate(c, truncation{Truncation: removal.Truncation{Fully: true}, isDamaged: true})

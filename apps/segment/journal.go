@@ -65,6 +65,7 @@ func (j Journal) ListPartitions(files vfs.FS) ([]Partition, error) {
 	places := map[string]int{}
 	for i, p := range all {
 		places[path.Join("topics", p.Name())] = i
+		all[i].start, all[i].synced = j.syncedRange(p)
 	}
 	for _, folder := range slices.Sorted(maps.Keys(j.logs)) {
 		entries := j.logs[folder].Entries
@@ -81,6 +82,18 @@ func (j Journal) ListPartitions(files vfs.FS) ([]Partition, error) {
 		all[at].Segments = []Segment{{Path: fmt.Sprintf("%s/%020d.log", folder, base), Base: base, Active: true}}
 	}
 	return all, err
+}
+
+// syncedRange returns the offsets that a partition's files must have.
+func (j Journal) syncedRange(p Partition) (start, end int64) {
+	known := j.logs[path.Join("topics", p.Name())]
+	start, end = known.LogStart, known.RecoveryPoint
+	for _, e := range known.Entries {
+		if e.Kind == journal.Truncate {
+			end = min(end, e.Offset)
+		}
+	}
+	return start, end
 }
 
 // continuation is what a replay of the journal would change in one segment.

@@ -22,6 +22,8 @@ type Partition struct {
 	Topic    string // the topic's id
 	Index    string
 	Segments []Segment
+	// The offsets from start up to synced were durable in the files; zero without a journal.
+	start, synced int64
 }
 
 // Name returns "topic-id/0".

@@ -84,6 +84,9 @@ func Verify(files vfs.FS, p Partition, recoveryPoint int64, maxDecompressedBytes
 			r.Damage = append(r.Damage, s.Path+": "+flaw.Error())
 		}
 	}
+	if end := max(r.Next, p.start); end < p.synced && !endsInDamage {
+		r.Damage = append(r.Damage, fmt.Sprintf("topics/%s: offsets %d to %d are missing", p.Name(), end, p.synced-1))
+	}
 	return r, nil
 }
 

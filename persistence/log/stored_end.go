@@ -6,13 +6,16 @@ import (
 	"io/fs"
 	"math"
 	"slices"
+
+	"github.com/troupe-broker/troupe/persistence/record"
 )
 
 // StoredEnd returns where a closed log's files end, as far as that is below limit. It reads only
 // the last segment's index and some headers, and changes nothing. found is false if Open would
 // keep no segment.
 //
-// Invalid bytes below the recovery point do not end a log: Open quarantines them for a repair.
+// Invalid bytes below the recovery point do not end a log: Open quarantines them for a repair. But
+// no repair fits into a file that was shortened.
 func StoredEnd(opts Options, limit int64) (end int64, found bool, err error) {
 	names, err := opts.FS.List(opts.Dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -61,7 +64,10 @@ func segmentEnd(seg *segment, recoveryPoint, limit int64) (end int64, err error)
 		_, invalid := errors.AsType[invalidBatch](err)
 		switch {
 		case invalid && w.next < recoveryPoint:
-			return limit, nil
+			if isCut, err := w.endsInBatch(recoveryPoint); !isCut {
+				return limit, err
+			}
+			return w.next, nil
 		case invalid || err == io.EOF:
 			return w.next, nil
 		case err != nil:
@@ -70,4 +76,26 @@ func segmentEnd(seg *segment, recoveryPoint, limit int64) (end int64, err error)
 		w.advance(b)
 	}
 	return w.next, nil
+}
+
+// endsInBatch reports whether the file was cut inside the batch at the walker's position. If only
+// the batch's length is corrupt, its checksum fits the rest of the file, or valid batches follow.
+func (w *walker) endsInBatch(recoveryPoint int64) (bool, error) {
+	rest := w.size - w.pos
+	if rest < record.HeaderSize {
+		return true, nil
+	}
+	b, err := w.peek(w.pos)
+	if err != nil {
+		return false, err
+	}
+	if _, invalid := record.CheckHeader(b); invalid != nil || b.BaseOffset() < w.next || int64(b.Size()) <= rest {
+		return false, nil
+	}
+	crc := b.CRC()
+	if sum, err := w.checksum(w.pos, rest); err != nil || sum == crc {
+		return false, err
+	}
+	later, err := w.runs(recoveryPoint)
+	return err == nil && len(later) == 0, err
 }

@@ -25,7 +25,7 @@ type comparison struct {
 	unproven bool
 	// impatient: followers outside of the ISR are no longer awaited in this leader epoch.
 	impatient bool
-	// hasSuccessor is set while the log of successor continues this leader's.
+	// hasSuccessor is set while the log of successor continues this leader's, or after YieldTo.
 	hasSuccessor bool
 	successor    message.NodeID
 	// confirms is set while this follower's log continues that of a leader whose last epoch is
@@ -102,6 +102,17 @@ func (r *Replica) mayBeContinuedBy(m *message.ReplicaFetch, last int32) bool {
 // Successor returns the follower that should lead because its log continues this leader's.
 func (r *Replica) Successor() (message.NodeID, bool) {
 	return r.comparison.successor, r.comparison.hasSuccessor
+}
+
+// YieldTo makes a follower the successor if it is an eligible leader, and so has all committed
+// records. It reports whether it has done so.
+func (r *Replica) YieldTo(node message.NodeID) bool {
+	if r.comparison.hasSuccessor || r.pendingISR.inFlight || !slices.Contains(r.leadership.ELR, node) {
+		return false
+	}
+	r.comparison.hasSuccessor = true
+	r.comparison.successor = node
+	return true
 }
 
 // answerQuestion handles a leader's question. If this log continues the leader's, the next fetch

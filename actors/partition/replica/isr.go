@@ -153,7 +153,8 @@ func (r *Replica) RestorePendingISR(proposed *message.NewISR) {
 		return
 	}
 	r.resigned = !slices.Contains(proposed.ISR, r.self)
-	r.comparison.hasSuccessor = r.comparison.unproven && r.resigned && len(proposed.ISR) == 1
+	mayYield := r.comparison.unproven || slices.Contains(r.leadership.ELR, proposed.ISR[0])
+	r.comparison.hasSuccessor = mayYield && r.resigned && len(proposed.ISR) == 1
 	r.comparison.successor = proposed.ISR[0]
 	for i := range r.followers {
 		if f := &r.followers[i]; !f.inMaximalISR && slices.Contains(proposed.ISR, f.node) {
