@@ -19,7 +19,30 @@ import (
 const abortCountSize = 8
 
 // CountAborts is like Options.CountsAborts, for a log that is open.
-func (l *Log) CountAborts() { l.dir.countsAborts.Store(true) }
+func (l *Log) CountAborts() {
+	if l.dir.countsAborts.Swap(true) {
+		return
+	}
+	for _, seg := range l.layout.segments {
+		if seg.abortCount == 0 {
+			continue
+		}
+		if h, err := l.dir.readHead(seg); err == nil {
+			seg.addAbortCount(h)
+		}
+	}
+}
+
+// addAbortCount completes an index that was written below level 6. After an error the next Open
+// tries again.
+func (s *segment) addAbortCount(h head) {
+	if h.count == 0 || h.abortCount >= s.abortCount || !s.index.dir.countsAborts.Load() {
+		return
+	}
+	if f, err := s.index.open(); err == nil {
+		_, _ = f.WriteAt(appendAbortCount(nil, s.abortCount), indexHeader+entrySize*int64(h.count))
+	}
+}
 
 func appendAbortCount(b []byte, n int) []byte {
 	if n == 0 {
@@ -71,6 +94,7 @@ func (s *segment) storedAborts() (int, error) {
 func (r *recovery) checkAbortCount(seg *segment, h head) error {
 	stored, err := seg.storedAborts()
 	seg.abortCount = max(stored, h.abortCount)
+	seg.addAbortCount(h)
 	if err == nil && stored < h.abortCount {
 		r.lostAborts = append(r.lostAborts, seg)
 	}

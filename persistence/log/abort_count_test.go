@@ -68,10 +68,43 @@ func TestIndexesThatAreEmptiedUnderAnOpenLogAreRebuilt(t *testing.T) {
 	}
 }
 
-func TestIndexesCountNoAbortsBelowTheirLevel(t *testing.T) {
-	_, l, _ := abortedLog(t)
+func TestIndexesCountAbortsOnceTheLevelHasRisen(t *testing.T) {
+	files, l, _ := abortedLog(t)
 	seg := l.layout.segments[0]
 	if h, err := checkIndex(&seg.index, seg.base, nil); err != nil || h.abortCount != 0 || seg.abortCount == 0 {
 		t.Fatalf("the index counts %d of %d markers: %v", h.abortCount, seg.abortCount, err)
+	}
+	reopened, _ := mustOpen(t, Options{FS: files.Kill(), Config: small(400), RecoveryPoint: l.End()})
+	reopened.CountAborts()
+	seg = reopened.layout.segments[0]
+	if h, err := checkIndex(&seg.index, seg.base, nil); err != nil || h.abortCount != 1 {
+		t.Fatalf("at the new level the index counts %d markers: %v", h.abortCount, err)
+	}
+}
+
+func TestATransactionWhoseMarkerIsLostHasNoOutcome(t *testing.T) {
+	files := vfs.Memory(vfs.MemoryOptions{})
+	o := Options{FS: files, Config: small(100)} // a segment for each batch
+	l, _ := mustOpen(t, o)
+	for _, commits := range []bool{true, false, true} {
+		err := errors.Join(l.Append(inTransaction(t, l.End(), 1, 7), epoch0),
+			l.Append(markerOf(t, l.End(), 1, 7, commits), epoch0), l.IndexAborted(nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	first, lost := l.layout.segments[2].base, l.layout.segments[3]
+	if err := errors.Join(l.Close(), files.Remove(lost.log.path())); err != nil {
+		t.Fatal(err)
+	}
+	o.RecoveryPoint = l.End()
+	l, _ = mustOpen(t, o)
+	v := l.View(logview.Bounds{})
+	if _, err := v.AbortedTxns(0, first); err != nil {
+		t.Errorf("the earlier transaction: %v", err)
+	}
+	found, err := v.AbortedTxns(first, lost.base)
+	if _, isNamed := errors.AsType[*logview.Damaged](err); !isNamed {
+		t.Errorf("the aborted transaction: %v, %v", found, err)
 	}
 }

@@ -381,6 +381,9 @@ func (v *view) AbortedTxns(from, to int64) (found []logview.AbortedTxn, err erro
 				return found, nil
 			}
 		}
+		if err := v.checkOutcomes(v.layout.segments[i], from, to); err != nil {
+			return nil, err
+		}
 	}
 	return found, nil
 }
