@@ -14,6 +14,8 @@ type handOvers struct {
 	// last is when the replica last led with such damage.
 	last  time.Time
 	count int
+	// known are the followers that have been in sync during these hand-overs.
+	known []message.NodeID
 }
 
 const (
@@ -38,6 +40,16 @@ func (b *handOvers) handsOver(now time.Time, canResign bool) bool {
 	return true
 }
 
+// meet starts the count again when another follower is in sync, whose log may be whole.
+func (b *handOvers) meet(followers []message.NodeID) {
+	for _, node := range followers {
+		if !slices.Contains(b.known, node) {
+			b.known = append(b.known, node)
+			b.count = min(b.count, 1) // so that the followers take turns at once
+		}
+	}
+}
+
 // passedOver returns the followers that must not succeed. After the first hand-over they take
 // turns, or two damaged replicas would elect each other and never the intact one.
 func (b *handOvers) passedOver(followers []message.NodeID) []message.NodeID {
@@ -52,6 +64,7 @@ func (b *handOvers) passedOver(followers []message.NodeID) []message.NodeID {
 func (b *handOvers) resigns(c stage.Context, l localLog, r *replica.Replica) bool {
 	isSelf := func(n message.NodeID) bool { return n == c.Self().Node }
 	followers := slices.DeleteFunc(slices.Clone(l.leadership.ISR), isSelf)
+	b.meet(followers)
 	if !b.handsOver(c.Now(), len(followers) > 0 && c.Now().Sub(l.carried.resignedAt) >= diskFullRetryDelay) {
 		return false
 	}

@@ -162,6 +162,7 @@ func operationJobs() []*job {
 			job{name: "balance", packages: "tests/balance", watches: "sdk/admin internal/placement"},
 			job{name: "doctor", packages: "tests/doctor", watches: "sdk/admin"},
 			job{name: "files", packages: "tests/restore", run: "EachFile", watches: broker},
+			job{name: "leaders", packages: "tests/restore", run: "DamagedEnd|TwoDamaged", watches: broker},
 			job{name: "restore", packages: "tests/restore", watches: broker + "node/recovery"}),
 		group(job{name: "console", packages: "tests/console", watches: "apps/console", needs: "web", lanes: 2},
 			job{name: "a", run: "^TestA"},

@@ -4,10 +4,13 @@ package restore
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // TestLastLeaderWithADamagedEndHandsOver stops the whole cluster, so that the damaged replica is
@@ -44,4 +47,29 @@ func TestLastLeaderWithADamagedEndHandsOver(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAWholeReplicaThatReturnsLateHealsTwoDamagedOnes(t *testing.T) {
+	c := newCluster(t, "node.probation.enable=false")
+	c.troupe("config", "set", "topic", "orders", "segment.ms=1", "-b", c.Node(1).Addr)
+	c.troupe("partition", "move", "orders/0", "--to", "1,2,3", "--wait", "-b", c.Node(1).Addr)
+	for range 5 {
+		c.produce()
+	}
+	c.stop(3, 2, 1)
+	for _, n := range []int32{1, 2} {
+		segments, err := filepath.Glob(filepath.Join(c.Node(n).Data, "topics/*/0/*.log"))
+		c.must(err)
+		c.must(os.Remove(segments[n]))
+	}
+	var starts sync.WaitGroup
+	starts.Go(func() { c.Node(1).Start() })
+	starts.Go(func() { c.Node(2).Start() })
+	starts.Wait()
+	wait.Until(t, 2*patience, "the last hand-overs", func() bool {
+		return strings.Count(c.Node(1).Log()+c.Node(2).Log(), "leadership resigned") >= 6
+	})
+	c.Node(3).Start()
+	c.awaitWholeLeader(1)
+	c.wantRecords(500)
 }
