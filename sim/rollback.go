@@ -305,6 +305,9 @@ func (o *clusterChecker) checkSetAside(h *host, of *check.Partition, b logview.B
 		if unclean := p.Unclean.Last().LeaderEpoch; was.written.epoch >= 0 && was.written.epoch < unclean && unclean <= b.LeaderEpoch {
 			need = was.written
 		}
+		if need.epoch < 0 && need.end <= p.Tier.OrZero().End { // it had only the tier's copy
+			return
+		}
 	}
 	if was.incarnation != h.Incarnation || need.isIn(view, b) || h.diskFailed || h.diskErrored || of.Topic.MayMove || of.HasDamage() {
 		return
