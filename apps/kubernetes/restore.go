@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/apps/kubernetes/api"
 	"github.com/troupe-broker/troupe/internal/client/delay"
@@ -47,6 +48,12 @@ func (s restoreState) check(name string, clusterID func() (string, error)) error
 func brokerMetadata(ctx context.Context, client *kgo.Client) (kadm.Metadata, error) {
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
+	// BrokerMetadata alone repeats the brokers that the client has seen, however long ago.
+	request := kmsg.NewPtrMetadataRequest()
+	request.Topics = []kmsg.MetadataRequestTopic{}
+	if _, err := request.RequestWith(ctx, client); err != nil {
+		return kadm.Metadata{}, err
+	}
 	return kadm.NewClient(client).BrokerMetadata(ctx)
 }
 

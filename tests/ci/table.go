@@ -157,7 +157,7 @@ func operationJobs() []*job {
 			job{name: "rest"}),
 		group(job{name: "operations"},
 			job{name: "commands", packages: "cmd/..."},
-			job{name: "apply", packages: "tests/apply", watches: "apps/apply apps/manifest apps/security"},
+			job{name: "apply", packages: "apps/kubernetes tests/apply", watches: "apps/apply apps/manifest apps/security"},
 			job{name: "backups", packages: "apps/backups"},
 			job{name: "balance", packages: "tests/balance", watches: "sdk/admin internal/placement"},
 			job{name: "doctor", packages: "tests/doctor", watches: "sdk/admin"},
