@@ -166,9 +166,13 @@ func (j *Judge) hasUnstableLink(id message.NodeID) bool {
 	if j.fencingsWithin(id, fencingWindow) < fencingsMax || j.fencingsWithin(id, reportLifetime) == 0 {
 		return false
 	}
-	unstable := 0
+	// Nodes that have been stable through all of its latest fencings do not share the cause.
+	unstable, recent := 0, fencingWindow
+	if own := j.node(id).fencedAt; len(own) > fencingsMax {
+		recent = j.now - own[0]
+	}
 	for b := range j.image.Brokers() {
-		if b.ID != id && j.fencingsWithin(b.ID, fencingWindow) > 1 {
+		if b.ID != id && j.fencingsWithin(b.ID, fencingWindow) > 1 && j.fencingsWithin(b.ID, recent) > 0 {
 			unstable++
 		}
 	}
