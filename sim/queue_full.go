@@ -11,6 +11,10 @@ import (
 // rejectionTime lets stopped workers join their group and reach its backlog.
 const rejectionTime = 3 * time.Second
 
+// overdraftShare is the part of a disk that letters get after another program has taken all free
+// space: a sixteenth of the reserve, which is a sixteenth of the disk.
+const overdraftShare = 16 * 16
+
 // stopWorkers lets a backlog grow while the disks fill, and returns its group. It returns nil
 // without a declared queue whose letters can find room.
 func (r *lastingRun) stopWorkers() *check.ShareGroup {
@@ -32,12 +36,33 @@ func (r *lastingRun) rejectBacklog(g *check.ShareGroup) {
 	k := r.trial.queues
 	g.Stopped = false
 	g.Rejects = true
+	total, _, _ := r.faulty[0].Disk.Usage()
+	lettersMax := r.letterBytes() + total/overdraftShare
 	r.trial.runFor(rejectionTime)
 	for _, p := range k.queue.Topic.Partitions {
 		_, before := k.leaderOf(p) // new jobs arrive as soon as retention has made room
-		r.require(check.RoomToMakeRoom, fullBound, func() string { return k.keepsSpace(p, g, before.SealedEnd) })
+		r.require(check.RoomToMakeRoom, fullBound, func() string {
+			if r.Foreign && r.letterBytes() >= lettersMax { // the disk has no more for them
+				return ""
+			}
+			return k.keepsSpace(p, g, before.SealedEnd)
+		})
 	}
 	g.Rejects = false
+}
+
+// letterBytes returns the size of the longest replica of the dead letters.
+func (r *lastingRun) letterBytes() (most int64) {
+	for _, h := range r.faulty {
+		var bytes int64
+		for _, file := range filesOf(h.Disk, r.trial.topics[1].Partitions[0].ID().Dir(), ".log") {
+			if info, err := h.Disk.Stat(file); err == nil {
+				bytes += info.Size()
+			}
+		}
+		most = max(most, bytes)
+	}
+	return most
 }
 
 // keepsSpace returns which dead jobs or finished segments keep their space; empty if none does.
