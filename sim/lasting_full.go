@@ -40,6 +40,9 @@ func (r *lastingRun) fillDisks() {
 	})
 	filler.Stop()
 	t.clients = slices.DeleteFunc(t.clients, func(c workload.Client) bool { return c == filler })
+	if t.scenario.Declared {
+		r.lettersWithRoom = r.letterBytes()
+	}
 	for _, h := range r.faulty {
 		if r.Foreign {
 			h.takeFreeSpace()

@@ -48,6 +48,8 @@ type lastingRun struct {
 	pacedFrom int64
 	// filledAt is when the topic that fills the disks last took a batch.
 	filledAt time.Duration
+	// lettersWithRoom is the size of the dead letters before another program fills the disks.
+	lettersWithRoom int64
 }
 
 // newLastingRun sets up the disks and the network; nil in a world without a lasting fault.

@@ -37,7 +37,7 @@ func (r *lastingRun) rejectBacklog(g *check.ShareGroup) {
 	g.Stopped = false
 	g.Rejects = true
 	total, _, _ := r.faulty[0].Disk.Usage()
-	lettersMax := r.letterBytes() + total/overdraftShare
+	lettersMax := r.lettersWithRoom + total/overdraftShare
 	r.trial.runFor(rejectionTime)
 	for _, p := range k.queue.Topic.Partitions {
 		_, before := k.leaderOf(p) // new jobs arrive as soon as retention has made room

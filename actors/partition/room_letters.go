@@ -8,6 +8,10 @@ const (
 	overdraftMax   = 4 << 20
 )
 
+// overdraftsKept is the space that letters leave. The ballast has the size of eight overdrafts, and
+// offset commits leave four.
+const overdraftsKept = 5
+
 // letterRoom admits dead letters to a full disk, because retention waits for them.
 //
 // Letters may take the first half of the reserve. The other half is for compaction and offset
@@ -21,6 +25,7 @@ type letterRoom struct {
 // class returns the class for a batch of letters, which is at least its usual class.
 func (r *letterRoom) class(usual vfs.Class, disk vfs.SpaceState, bytes int) vfs.Class {
 	limit := min(disk.Reserve/overdraftShare, overdraftMax)
+	commitsHaveRoom := disk.Free+disk.Ballast-int64(bytes) >= overdraftsKept*limit
 	if usual != vfs.Records { // a follower must find room for what its leader has accepted
 		limit *= 2
 	}
@@ -28,6 +33,9 @@ func (r *letterRoom) class(usual vfs.Class, disk vfs.SpaceState, bytes int) vfs.
 	case !isOverdraft(disk, bytes):
 		return max(usual, vfs.Replication)
 	case r.overdraft < limit:
+		if commitsHaveRoom { // they may have taken the share of compaction
+			return max(usual, vfs.State)
+		}
 		return max(usual, vfs.Compaction)
 	}
 	return usual
