@@ -3,6 +3,7 @@
 package backups
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -76,4 +77,33 @@ func TestSinksContinueInARestoredTopic(t *testing.T) {
 		Partition: connect.Fields{"kafka_topic": "remade", "kafka_partition": 0}}}))
 	h.check(c.Worker.SetState(t.Context(), "remade", worker.Running))
 	await("remade", "a b c d e")
+}
+
+func TestASourceFailsIfItsRestoredTopicLacksRecords(t *testing.T) {
+	t.Parallel()
+	c := connecttest.StartWith(t, worker.Options{Connectors: []*connect.Connector{files.Source()}}, noAutoCreation)
+	h := &harness{c.Broker, t, c.Broker.NewClient(), &objstore.Memory{}}
+	write := func(name, line string) {
+		file, err := os.OpenFile(filepath.Join(c.Dir, name), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
+		h.check(err)
+		_, err = file.WriteString(line + "\n")
+		h.check(errors.Join(err, file.Close()))
+	}
+	names := []string{"same", "ahead"}
+	for _, name := range names {
+		write(name, "a")
+		c.Put(name, "connector.class=FileStreamSource", "topic="+name, "file="+filepath.Join(c.Dir, name))
+		c.AwaitValues(name, 1)
+	}
+	h.create(CreateOptions{})
+	write("ahead", "b")
+	c.AwaitValues("ahead", 2)
+	c.Worker.Close()
+	_, err := kadm.NewClient(h.client).DeleteTopics(t.Context(), names...)
+	h.check(err)
+	h.restore(h.store, RestoreOptions{Topics: map[string]string{"same": "same", "ahead": "ahead"}})
+	write("same", "b")
+	c.Worker = c.AddWorker("later")
+	c.AwaitError("ahead", "missing from ahead/0")
+	c.AwaitValues("same", 2)
 }

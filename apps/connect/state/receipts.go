@@ -36,13 +36,14 @@ type Home struct {
 	Epoch int32 `json:"epoch"`
 }
 
-// IsDeleted reports whether the topic was deleted in the cluster that had the record.
-func (h Home) IsDeleted(now Home) bool { return now.Cluster == h.Cluster && now.TopicID != h.TopicID }
+// IsDeleted reports whether the topic was deleted in the cluster that had the record, and has not
+// been restored.
+func (h Home) IsDeleted(now Home) bool { return now.TopicID != h.TopicID && !h.IsReplaced(now) }
 
-// IsReplaced reports whether a copy has taken the log's place. After a failback only the leader
-// epoch shows that.
+// IsReplaced reports whether a copy has taken the log's place. After a failback, or the restore of
+// one topic, only the leader epoch shows that.
 func (h Home) IsReplaced(now Home) bool {
-	return now.Cluster != h.Cluster || (now.TopicID == h.TopicID && now.Epoch > h.Epoch+SkippedEpochs)
+	return now.Cluster != h.Cluster || now.Epoch > h.Epoch+SkippedEpochs
 }
 
 // Sighting is the result of reading the record of a receipt.

@@ -30,7 +30,8 @@ func TestWhatHasBecomeOfTheLogOfAReceipt(t *testing.T) {
 	}{
 		"an election":    {Home{"east", "a", 4}, false, false},
 		"deleted":        {Home{Cluster: "east"}, true, false},
-		"restored alone": {Home{"east", "b", 10003}, true, false},
+		"restored alone": {Home{"east", "b", 10003}, false, true},
+		"created again":  {Home{"east", "b", 0}, true, false},
 		"a promotion":    {Home{"west", "a", 4}, false, true},
 		"never copied":   {Home{Cluster: "west"}, false, true},
 		"a failback":     {Home{"east", "a", 10005}, false, true},

@@ -107,7 +107,7 @@ func (s *receipts) checkCovered(ctx context.Context, doubtful []state.Receipt) e
 	}
 	if len(lacking) > 0 {
 		return fmt.Errorf("records that the source has written are missing from %s, as after a failover to a copy "+
-			"that was behind, and its offsets would skip them. Set its offsets, or read everything again (under "+
+			"that was behind or a restore, and its offsets would skip them. Set its offsets, or read everything again (under "+
 			"'connect run', by giving it another name): "+
 			"troupe connect stop %[2]s && troupe connect offsets reset %[2]s && troupe connect resume %[2]s",
 			listNames(lacking), text.Quote(s.id.Connector))
