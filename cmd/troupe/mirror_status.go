@@ -154,8 +154,10 @@ With --exit-code, it is 4 if the copy is equal but this cluster is not ready to 
 		differences := withoutGaps(v.Differences, result.Gaps)
 		m.printf(out, "compared %s with %s, and %s: %s equal, %s not copied yet, %s\n", text.Plural(v.Topics, "topic"), text.Plural(v.Partitions, "partition"),
 			text.Plural(v.Groups, "group"), text.Plural(v.Records, "record"), text.Count(v.Behind), text.Plural(len(v.Differences), "difference"))
+		warnings := m.client.CaptureWarnings(m.c.Context(), args[0])
 		if !m.json {
 			m.printList("Differences:", differences)
+			m.printList("Warnings:", warnings)
 		}
 		m.printGaps(result.Gaps)
 		switch {
@@ -168,8 +170,9 @@ With --exit-code, it is 4 if the copy is equal but this cluster is not ready to 
 		}
 		return errors.Join(m.printJSON(out, struct {
 			*protocol.MirrorVerification
-			Gaps []protocol.MirrorGap `json:"gaps,omitempty"`
-		}{v, result.Gaps}), err)
+			Gaps     []protocol.MirrorGap `json:"gaps,omitempty"`
+			Warnings []string             `json:"warnings,omitempty"`
+		}{v, result.Gaps, warnings}), err)
 	})
 	m.check = func() error { return refuseEmptyLists(c, "topic") }
 	c.Flags().StringSliceVar(&topics, "topic", nil, "compare only this `topic`, where * is a wildcard; may be repeated")

@@ -222,6 +222,11 @@ func (r *regions) failOver() {
 	r.atWest("mirror", "create", "east", "--from", r.east.Addr)
 	r.awaitCopies("events", "troupe-connect-offsets", "troupe-connect-configs", "held.public.items",
 		"plain.public.items", "polled-items")
+	// The copies of the groups' offsets can still differ.
+	out, _ := broker.Command(r.T, "mirror", "verify", "east", "-b", r.west.Addr).CombinedOutput()
+	if !strings.Contains(string(out), `"plain" does not hold back`) || strings.Contains(string(out), `"held" does`) {
+		r.Errorf("verify has printed:\n%s", out)
+	}
 	r.atWest("mirror", "pause", "east")
 	r.workOn()
 	r.east.Kill()
