@@ -66,7 +66,7 @@ const (
 	captureHarm = "The topic %s has the change events of a database capture (CDC): a row's new changes can be " +
 		"read before its old ones, also in every later replay."
 	sinkHarm = "The sink connector with the group %s reads the topic: if it upserts or deletes by key, an old row " +
-		"can replace a newer one. Hold the producers until it has no lag."
+		"can replace a newer one, unless it keeps the key order as Troupe's sinks do. Hold the producers until it has no lag."
 	queueHarm = "More partitions break the key order of the queue %s: a key's new jobs can overtake its " +
 		"unfinished ones. Hold the producers until those are done."
 	applicationHarm = "The stream application %s reads the topic: if that feeds a store or a join directly, " +

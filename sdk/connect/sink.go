@@ -81,6 +81,15 @@ type SinkTask struct {
 	ReadBacklog func(ctx context.Context, topic, group string, visit func(value []byte) error) error
 	// MissDelete is the report behind [SinkTask.Ignore].
 	MissDelete func(r *Record)
+	// OrderKeys is for a sink that keeps one row for each key, and comes before it replaces or deletes
+	// a row for a record of a topic. Put then gets a key's records in their order, also if the key has
+	// moved to another partition. The sink must return the error, which opens the tasks again.
+	// isKept is false if the topic stays divided among tasks, as with key.order=false.
+	OrderKeys func(ctx context.Context, topic string) (isKept bool, err error)
+	// OffsetsGroup is the consumer group in which an operator sets the sink's offsets.
+	OffsetsGroup string
+	// FeatureLevel is the feature level of the brokers, or 0 for Kafka.
+	FeatureLevel int
 }
 
 // NewTopic is a topic that a sink writes to. A size below 1 is the broker's default.

@@ -6,6 +6,9 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
+// KeyOrderSetting decides whether a sink gets a key's records in one order across partitions.
+const KeyOrderSetting = "key.order"
+
 // TasksMax bounds tasks.max.
 const TasksMax = 256
 
@@ -83,6 +86,8 @@ func sinkSettings() []connect.Setting {
 	return []connect.Setting{
 		{Name: "topics", Kind: connect.List, Doc: "The topics to read."},
 		{Name: "topics.regex", Doc: "An expression for the whole names of the topics to read."},
+		{Name: KeyOrderSetting, Kind: connect.Boolean,
+			Doc: "Gives each topic to one task, which merges its partitions. The default does so for upserts and deletes."},
 		{Name: "errors.deadletterqueue.topic.name", Doc: "The topic for the records that errors.tolerance=all skips."},
 		{Name: "errors.deadletterqueue.topic.replication.factor", Kind: connect.Integer, Default: "-1", Min: -1, Max: replicasMax,
 			Doc: "Replicas of that topic, if it is created; -1 is the broker's default."},

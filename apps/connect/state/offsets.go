@@ -141,6 +141,28 @@ type Generation struct {
 	// Version is that of the settings.
 	Version string `json:"version"`
 	Tasks   int    `json:"tasks"`
+	// Order is empty while the tasks of a sink divide the partitions of each topic.
+	Order KeyOrder `json:"order,omitempty"`
+}
+
+// KeyOrder is a step towards one task for each topic of a sink.
+type KeyOrder string
+
+const (
+	// OrderWanted means that the tasks which divide partitions can still commit.
+	OrderWanted KeyOrder = "wanted"
+	// OrderKept means that those tasks are fenced.
+	OrderKept KeyOrder = "kept"
+)
+
+// NewGeneration returns a generation for a connector's settings. With an order it has another
+// version, so that the tasks of a release without orders wait instead of reading their partitions.
+func NewGeneration(c Connector, order KeyOrder) Generation {
+	g := Generation{Version: c.Version(), Tasks: c.Tasks, Order: order}
+	if order != "" {
+		g.Version += " ordered"
+	}
+	return g
 }
 
 func generationKey(connector string) map[string]string { return map[string]string{"tasks": connector} }

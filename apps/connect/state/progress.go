@@ -47,6 +47,8 @@ type Progress struct {
 	// Earlier are the places in the last topics that had this name, since those can be undeleted. It
 	// is empty below feature level 6.
 	Earlier []Earlier `json:"earlier,omitempty"`
+	// MayOrder is set if the lineage began at feature level 6. One task may then get the whole topic.
+	MayOrder bool `json:"may_order,omitempty"`
 }
 
 // Earlier is where a sink was in a topic when another took its name.

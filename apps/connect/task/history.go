@@ -227,7 +227,9 @@ func (s *sinkRun) checkAfterInterruption(fetches kgo.Fetches, before int64) erro
 		p := connect.Partition{Topic: fetched.Topic, Number: fetched.Partition}
 		if at := s.places[p]; at != nil && len(fetched.Records) > 0 && at.comparedAt != now {
 			at.comparedAt = before
-			if at.progress.Last.Checksum != 0 {
+			if r := s.merges.lastWaiting(p); r != nil {
+				wanted[p] = state.Last{Offset: r.Offset, Checksum: checksumOf(r)}
+			} else if at.progress.Last.Checksum != 0 {
 				wanted[p] = at.progress.Last
 			}
 		}

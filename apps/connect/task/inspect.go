@@ -54,7 +54,7 @@ func (r *runner) measureLag(p *plan.Plan) *int64 {
 		return nil
 	}
 	records := int64(0)
-	for _, partition := range topics.partitions(0, 1) {
+	for _, partition := range topics.partitions() {
 		start, end, err := bounds.of(partition)
 		if err != nil {
 			return nil
@@ -101,12 +101,15 @@ func (s *Supervisor) HasRead(ctx context.Context, name string, c state.Connector
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for index := range c.Tasks {
-		r := s.tasks[state.TaskID{Connector: name, Task: index}]
-		for _, partition := range topics.partitions(index, c.Tasks) {
-			if start, end, err := bounds.of(partition); err != nil || r == nil || end > max(start, r.report.readUpTo(partition)) {
-				return false
+	for _, partition := range topics.partitions() {
+		read, end, err := bounds.of(partition)
+		for index := range c.Tasks {
+			if r := s.tasks[state.TaskID{Connector: name, Task: index}]; r != nil {
+				read = max(read, r.report.readUpTo(partition))
 			}
+		}
+		if err != nil || end > read {
+			return false
 		}
 	}
 	return true

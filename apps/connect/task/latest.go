@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/plan"
 	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -30,14 +31,19 @@ func (u *run) beginAtEnds(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	isHeld, err := level.IsBelow(ctx, u.env.Cluster.Kafka, orderLevel)
+	if err != nil {
+		return err
+	}
 	ends := state.GroupOffsets{Group: u.plan.Group, Offsets: map[connect.Partition]state.Progress{}}
 	var records []*kgo.Record
-	for _, p := range topics.partitions(0, 1) {
+	for _, p := range topics.partitions() {
 		_, end, err := bounds.of(p)
 		if err != nil {
 			return err
 		}
 		progress := state.NewProgress(topics[p.Topic].ID, end)
+		progress.MayOrder = !isHeld
 		ends.Offsets[p] = progress
 		records = append(records, u.env.Offsets.ProgressRecord(u.id.Connector, p, &progress))
 	}

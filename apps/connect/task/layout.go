@@ -52,13 +52,10 @@ func taskOf(p connect.Partition, count int) int {
 	return int((int64(hash.Sum32()) + int64(p.Number)) % int64(count))
 }
 
-// partitions returns those of one task among count.
-func (l layout) partitions(index, count int) (all []connect.Partition) {
+func (l layout) partitions() (all []connect.Partition) {
 	for name, topic := range l {
 		for number := range topic.Partitions {
-			if p := (connect.Partition{Topic: name, Number: number}); taskOf(p, count) == index {
-				all = append(all, p)
-			}
+			all = append(all, connect.Partition{Topic: name, Number: number})
 		}
 	}
 	return all

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -18,9 +19,13 @@ type ledger struct {
 	*run
 	// cluster is stored with each progress.
 	cluster string
-	topics  layout
-	leaders leaderCache
-	places  map[connect.Partition]*place
+	// level is the cluster's feature level, or 0 for Kafka.
+	level int16
+	// mayOrder has the topics that may leave several tasks for one.
+	mayOrder map[string]bool
+	topics   layout
+	leaders  leaderCache
+	places   map[connect.Partition]*place
 	// letters are written by the next commit, and skipped counts the bad records since the last.
 	letters []*kgo.Record
 	skipped int
@@ -38,6 +43,8 @@ type place struct {
 	read int64
 	// start and end are those of the log when the task was opened. [ledger.lowerEnds] lowers end.
 	start, end int64
+	// highWatermark is from the latest fetch with records.
+	highWatermark int64
 	// comparedAt counts the consumer's interruptions before the log was last compared.
 	comparedAt int64
 	backlog    backlog
@@ -58,17 +65,21 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 		return nil, err
 	}
 	l := &ledger{run: u, topics: topics, spans: sinkSpans{}, places: map[connect.Partition]*place{}}
-	l.cluster, err = u.storedCluster(ctx)
+	l.mayOrder = topicsToOrder(topics, offsets)
+	l.level, err = level.Of(ctx, u.env.Cluster.Kafka)
 	if err != nil {
 		return nil, err
 	}
-	own := slices.DeleteFunc(offsets.Partitions(), func(p connect.Partition) bool { return taskOf(p, u.connector.Tasks) != u.id.Task })
+	if !l.isBelow(clusterLevel) {
+		l.cluster = u.clusterID
+	}
+	own := slices.DeleteFunc(offsets.Partitions(), u.isForeign)
 	hasRun := u.hasOpened || slices.ContainsFunc(own, func(p connect.Partition) bool {
 		stored, _ := offsets.Stored(p)
 		return stored.Version == u.connector.Version()
 	})
 	logs, doubtful := map[connect.Partition]state.Log{}, map[connect.Partition]state.Last{}
-	partitions := topics.partitions(u.id.Task, u.connector.Tasks)
+	partitions := slices.DeleteFunc(topics.partitions(), u.isForeign)
 	setbacks, err := l.findSetbacks(partitions, offsets)
 	if err != nil {
 		return nil, err
@@ -93,9 +104,6 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 		if err := l.addPlace(p, log, setbacks.decide(p, log)); err != nil {
 			return nil, err
 		}
-	}
-	if err := l.forgetEarlierIfHeld(ctx); err != nil {
-		return nil, err
 	}
 	l.noteGone(own, offsets)
 	l.reportLosses()
@@ -126,6 +134,10 @@ func (l *ledger) addPlace(p connect.Partition, log state.Log, v state.Verdict) e
 	}
 	at.isStored = at.isStored && at.progress.Cluster == l.cluster
 	at.progress.Cluster = l.cluster
+	at.progress.MayOrder = at.progress.MayOrder || (v.Reason != state.Stored && !l.isBelow(orderLevel))
+	if l.isBelow(undeleteLevel) {
+		at.progress.Earlier = nil
+	}
 	l.places[p] = at
 	return nil
 }
@@ -172,6 +184,7 @@ func (l *ledger) seek(wanted connect.Checkpoints) (map[string]map[int32]kgo.Offs
 
 // confirm is commit that also writes unchanged checkpoints, and so fails for a fenced task.
 func (l *ledger) confirm(ctx context.Context, c connect.Checkpoints) error {
+	l.confirmations.Add(1)
 	for p := range c {
 		if at := l.places[p]; at != nil {
 			at.isStored = false

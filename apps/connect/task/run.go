@@ -35,6 +35,8 @@ type run struct {
 
 	producer  *state.Producer
 	clusterID string
+	// isOrdered is set if each topic of a sink falls to one task, which merges its partitions.
+	isOrdered bool
 
 	mu sync.Mutex
 	// hasWorked is set after a commit or recoveryTime, and isOver when the run has ended.
@@ -44,7 +46,7 @@ type run struct {
 func newRun(r *runner, p *plan.Plan) *run {
 	u := &run{runner: r, plan: p, tracer: tracing.NewTracer(r.env.Traces, "troupe.connector", p.Name), limits: topicLimits{cluster: r.env.Cluster}}
 	u.work, u.endWork = context.WithCancel(context.Background())
-	stop := context.AfterFunc(r.ctx, func() { time.AfterFunc(stopGrace, u.endWork) })
+	stop := context.AfterFunc(r.ctx, func() { r.afterGrace(stopGrace, u.endWork) })
 	context.AfterFunc(u.work, func() { stop() })
 	return u
 }
@@ -133,7 +135,7 @@ func (u *run) awaitGeneration() error {
 	offsets := u.env.Offsets
 	for hasFenced := false; u.id.Task > 0; hasFenced = true {
 		if offsets.IsLoaded() {
-			if g, err := offsets.Generation(u.id.Connector); err != nil || g.Version == u.connector.Version() {
+			if g, err := offsets.Generation(u.id.Connector); err != nil || g == u.nextGeneration(g) {
 				return err
 			}
 		}
@@ -158,8 +160,9 @@ func (u *run) beginGeneration(ctx context.Context) error {
 	if err := u.settleEdition(ctx); err != nil {
 		return err
 	}
-	own := state.Generation{Version: u.connector.Version(), Tasks: u.connector.Tasks}
 	last, err := offsets.Generation(name)
+	own := u.nextGeneration(last)
+	u.isOrdered = own.Order == state.OrderKept
 	switch {
 	case err != nil:
 		return err

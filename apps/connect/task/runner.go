@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/plan"
@@ -38,6 +39,12 @@ type runner struct {
 	gone map[connect.Partition]state.Progress
 	// rejected is the record for which its last run has failed.
 	rejected rejection
+	// wantsOrder is set if the only task of a sink needs the order of keys, and may not store that.
+	wantsOrder bool
+	// hasDisorder is set once records of a key were found out of order.
+	hasDisorder bool
+	// confirmations counts the commits that a sink has asked for, as before each table that it writes.
+	confirmations atomic.Int64
 
 	// ctx ends when the task is to stop, and abandoned when it has had its time for that.
 	ctx       context.Context
@@ -78,7 +85,19 @@ func startRunner(env *Environment, id state.TaskID, c state.Connector, predecess
 
 func (r *runner) stop() {
 	r.cancel()
-	time.AfterFunc(2*stopGrace, func() { close(r.abandoned) })
+	go r.afterGrace(2*stopGrace, func() { close(r.abandoned) })
+}
+
+// afterGrace calls end after a time, which begins again while a sink is seen to make progress.
+func (r *runner) afterGrace(grace time.Duration, end func()) {
+	for round, seen := 0, int64(-1); round < stopGracesMax && seen != r.confirmations.Load(); round++ {
+		seen = r.confirmations.Load()
+		select {
+		case <-time.After(grace):
+		case <-r.ended:
+		}
+	}
+	end()
 }
 
 func (r *runner) hasEnded() bool {

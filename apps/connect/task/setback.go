@@ -72,18 +72,8 @@ func (u *run) storedCluster(ctx context.Context) (string, error) {
 	return u.clusterID, nil
 }
 
-// forgetEarlierIfHeld drops the places in earlier topics below their feature level.
-func (l *ledger) forgetEarlierIfHeld(ctx context.Context) error {
-	places := slices.Collect(maps.Values(l.places))
-	if !slices.ContainsFunc(places, func(at *place) bool { return len(at.progress.Earlier) > 0 }) {
-		return nil
-	}
-	isHeld, err := level.IsBelow(ctx, l.env.Cluster.Kafka, undeleteLevel)
-	for i := 0; isHeld && i < len(places); i++ {
-		places[i].progress.Earlier = nil
-	}
-	return err
-}
+// isBelow reports whether the cluster had a lower feature level when the task was opened.
+func (l *ledger) isBelow(wanted int16) bool { return l.level > 0 && l.level < wanted }
 
 // loadCopyEnds returns none if the brokers have no mirrors, or the user may not see them. A sink
 // that needs an end then fails, and names a command.

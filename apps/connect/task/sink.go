@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/state"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -40,6 +41,7 @@ type sinkRun struct {
 	sink     connect.Sink
 	consumer *kgo.Client
 	poller   polling.Poller
+	merges   merges
 	// ending is the error of a bad or damaged record. It fails the task once the records before it are
 	// committed, so that an operator can step over that record alone.
 	ending error
@@ -50,7 +52,7 @@ type sinkRun struct {
 	retentionsLoaded time.Time
 
 	records []connect.Record
-	// originals has the records since the last flush, if there are dead letters.
+	// originals has the records since the last flush. It is nil without dead letters.
 	originals map[connect.Partition][]*kgo.Record
 	// unflushed counts the records that were put since the last flush, and unflushedBytes all that
 	// was read.
@@ -58,23 +60,33 @@ type sinkRun struct {
 	flushed                   time.Time
 }
 
-func runSink(u *run) error {
+func runSink(u *run) (err error) {
+	defer func(hadOrder bool) {
+		if err != nil && u.ctx.Err() == nil && !hadOrder && u.hasStoredOrder() { // task 0 has fenced this run
+			err = errReopen
+		}
+	}(u.hasStoredOrder())
 	if err := u.fence(); err != nil {
 		return err
 	}
-	s := &sinkRun{originals: map[connect.Partition][]*kgo.Record{}}
+	s := &sinkRun{}
+	if u.plan.Config.Has("errors.deadletterqueue.topic.name") {
+		s.originals = map[connect.Partition][]*kgo.Record{}
+	}
 	if err := s.load(u); err != nil {
 		return err
 	}
 	t := &connect.SinkTask{Task: u.task(), Checkpoints: s.checkpoints(), Partitions: map[string]int32{}, Commit: s.confirm,
 		Verify: s.verify, Reject: s.reject, Publish: s.publish, PrepareTopic: s.prepareTopic, MissDelete: s.missDelete}
 	t.Rewind = s.rewind
+	t.OrderKeys = s.orderKeys
+	t.OffsetsGroup = u.plan.Group
+	t.FeatureLevel = int(s.level)
 	t.ReadBacklog = u.readBacklog
 	t.MayBeAhead = s.hasSetback()
 	for name, topic := range s.topics {
 		t.Partitions[name] = topic.Partitions
 	}
-	var err error
 	isOpening := context.AfterFunc(u.ctx, u.endWork) // nothing is to be committed yet
 	s.sink, err = u.plan.Connector.OpenSink(u.work, t)
 	isOpening()
@@ -122,10 +134,18 @@ func (s *sinkRun) copy(from connect.Checkpoints) error {
 	if err != nil {
 		return err
 	}
+	s.merges = newMerges(s.ledger)
+	wait := 5 * time.Second
+	if len(s.merges.byTopic) > 0 {
+		wait = mergedFetchWait
+	}
+	if s.isOrdered && s.connector.Tasks > 1 {
+		s.report.setDetail("key order", "one task reads all partitions of a topic, unless key.order is false")
+	}
 	s.consumer, err = s.env.Cluster.NewKafka(kgo.ConsumePartitions(offsets), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxBytes(fetchBytes),
-		kgo.FetchMaxPartitionBytes(fetchBytes), kgo.MaxConcurrentFetches(0), kgo.FetchMaxWait(5*time.Second), kgo.WithHooks(&s.interruptions),
-		polling.Option())
+		kgo.FetchMaxPartitionBytes(int32(s.merges.queueBytes)), kgo.MaxConcurrentFetches(0), kgo.FetchMaxWait(wait),
+		kgo.WithHooks(&s.interruptions), polling.Option())
 	if err != nil {
 		return err
 	}
@@ -156,10 +176,13 @@ func (s *sinkRun) watchLayout(ctx context.Context, stop context.CancelCauseFunc)
 		if now, err := loadLayout(ctx, s.env.Cluster, s.plan); err == nil && !maps.Equal(now, s.topics) {
 			stop(errReopen)
 		}
-		if s.cluster == "" {
-			if id, _ := s.storedCluster(ctx); id != "" { // the feature level has been raised
+		if s.isBelow(orderLevel) {
+			if now, _ := level.Of(ctx, s.env.Cluster.Kafka); now > s.level {
 				stop(errReopen)
 			}
+		}
+		if !s.isOrdered && s.hasStoredOrder() {
+			stop(errReopen)
 		}
 		s.listEnds(ctx)
 	}
@@ -175,12 +198,15 @@ func (s *sinkRun) step(reading context.Context) error {
 	}
 	ctx, cancel := context.WithDeadline(reading, due())
 	interrupted := s.interruptions.Load()
-	fetches := s.poller.Poll(ctx, s.consumer, putRecordsMax)
+	var fetches kgo.Fetches
+	if !s.merges.hasMore {
+		fetches = s.poller.Poll(ctx, s.consumer, putRecordsMax)
+	}
 	cancel()
 	if err := s.checkAfterInterruption(fetches, interrupted); err != nil {
 		return err
 	}
-	if err := s.put(fetches); err != nil {
+	if err := s.put(reading, fetches); err != nil {
 		return err
 	}
 	if s.unflushedBytes >= unflushedBytesMax || !time.Now().Before(due()) {
@@ -189,7 +215,7 @@ func (s *sinkRun) step(reading context.Context) error {
 	return nil
 }
 
-func (s *sinkRun) put(fetches kgo.Fetches) error {
+func (s *sinkRun) put(reading context.Context, fetches kgo.Fetches) error {
 	clear(s.records)
 	s.records = s.records[:0]
 	for _, fetch := range fetches {
@@ -201,15 +227,15 @@ func (s *sinkRun) put(fetches kgo.Fetches) error {
 			}
 		}
 	}
-	if len(s.records) == 0 {
-		return nil
+	if err := s.decodeMerged(reading); err != nil || len(s.records) == 0 {
+		return err
 	}
 	s.unflushed += len(s.records)
 	defer s.report.watchCall()()
 	return s.sink.Put(s.work, s.records)
 }
 
-// decode adds the records of a partition to those for the sink.
+// decode adds the records of a partition to those for the sink, or to their merge.
 func (s *sinkRun) decode(topic kgo.FetchTopic, fetched *kgo.FetchPartition) error {
 	p := connect.Partition{Topic: topic.Topic, Number: fetched.Partition}
 	at := s.places[p]
@@ -219,7 +245,9 @@ func (s *sinkRun) decode(topic kgo.FetchTopic, fetched *kgo.FetchPartition) erro
 	case errors.Is(err, kerr.OffsetOutOfRange), errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.UnknownTopicOrPartition):
 		return errReopen
 	case errors.Is(err, polling.ErrDamaged):
-		s.ending = fmt.Errorf("%s: %w", p, err)
+		if s.merges.lastWaiting(p) == nil { // or else the error comes again after those records
+			s.ending = fmt.Errorf("%s: %w", p, err)
+		}
 		return nil
 	case err != nil:
 		return fault.Explain(p.String(), err)
@@ -229,36 +257,49 @@ func (s *sinkRun) decode(topic kgo.FetchTopic, fetched *kgo.FetchPartition) erro
 		return errReopen
 	}
 	s.report.useTopic(p.Topic)
-	if s.plan.Config.Has("errors.deadletterqueue.topic.name") {
-		s.originals[p] = append(s.originals[p], fetched.Records...)
+	at.highWatermark = fetched.HighWatermark
+	if q := s.merges.queue(p); q != nil {
+		q.add(fetched.Records)
+		return nil
 	}
 	for _, in := range fetched.Records {
-		if in.Offset < at.read {
-			return fmt.Errorf("%s has gone back from offset %d to %d", p, at.read, in.Offset)
+		if err := s.decodeFetched(p, at, in); err != nil || at.isEnded {
+			return err
 		}
-		if in.Offset > at.read {
-			at.skipTo(in.Offset, fetched.HighWatermark)
-			if err := s.checkSkipped(p, at, in.Offset); err != nil {
-				return err
-			}
-		}
-		checksum := checksumOf(in)
-		err := s.rejected.takeAt(p, in.Offset, at)
-		if err == nil {
-			err = s.decodeRecord(in, checksum, at)
-		}
-		if err != nil {
-			s.ending = cmp.Or(s.ending, err)
-			at.isEnded = true
-			return nil
-		}
-		at.read = in.Offset + 1
-		at.progress.Last = state.Last{Offset: in.Offset, Checksum: checksum}
-		if last := at.progress.Epoch; in.LeaderEpoch >= 0 && (last == nil || in.LeaderEpoch != *last) {
-			at.progress.Epoch = new(in.LeaderEpoch)
-		}
-		s.unflushedBytes += sizeOf(in)
 	}
+	return nil
+}
+
+// decodeFetched moves a place past its next record, unless that record ends the task.
+func (s *sinkRun) decodeFetched(p connect.Partition, at *place, in *kgo.Record) error {
+	if s.originals != nil {
+		s.originals[p] = append(s.originals[p], in)
+	}
+	if in.Offset < at.read {
+		return fmt.Errorf("%s has gone back from offset %d to %d", p, at.read, in.Offset)
+	}
+	if in.Offset > at.read {
+		at.skipTo(in.Offset, at.highWatermark)
+		if err := s.checkSkipped(p, at, in.Offset); err != nil {
+			return err
+		}
+	}
+	checksum := checksumOf(in)
+	err := s.rejected.takeAt(p, in.Offset, at)
+	if err == nil {
+		err = s.decodeRecord(in, checksum, at)
+	}
+	if err != nil {
+		s.ending = cmp.Or(s.ending, err)
+		at.isEnded = true
+		return nil
+	}
+	at.read = in.Offset + 1
+	at.progress.Last = state.Last{Offset: in.Offset, Checksum: checksum}
+	if last := at.progress.Epoch; in.LeaderEpoch >= 0 && (last == nil || in.LeaderEpoch != *last) {
+		at.progress.Epoch = new(in.LeaderEpoch)
+	}
+	s.unflushedBytes += sizeOf(in)
 	return nil
 }
 

@@ -21,6 +21,9 @@ import (
 // still runs after twice that time is left behind.
 const stopGrace = 5 * time.Second
 
+// stopGracesMax bounds how often a sink gets that time while it commits one table after another.
+const stopGracesMax = 12
+
 // Environment is what all tasks of a process share.
 type Environment struct {
 	Cluster *state.Cluster
