@@ -37,6 +37,9 @@ func (t *target) prepare(ctx context.Context, c *change, later []connect.Record)
 	if err := t.chooseKey(ctx, c); err != nil {
 		return false, err
 	}
+	if err := t.admit(ctx, c.record); err != nil {
+		return false, err
+	}
 	if c.writesRow() {
 		return true, t.prepareWidened(ctx, c, later)
 	}
@@ -82,6 +85,7 @@ func (t *target) create(ctx context.Context, c *change, later []connect.Record) 
 	if err != nil {
 		return misfit{fmt.Errorf("it cannot be created from this record: %w", err)}
 	}
+	definition.Properties[originProperty] = originSink
 	if s.catalog.IsDirectory() {
 		definition.Properties[writerProperty] = s.task.Name
 	}

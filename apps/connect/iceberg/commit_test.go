@@ -6,8 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe-broker/troupe/apps/connect/iceberg/catalog"
-	"github.com/troupe-broker/troupe/apps/connect/iceberg/icetest"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/tests/wait"
@@ -79,9 +77,7 @@ func testExpiredSnapshots(f *fixture) {
 
 // setMain moves the main branch, as a rollback does.
 func (d *driver) setMain(snapshot int64) {
-	_, err := d.sink.session.catalog.Commit(d.f.Context(), icetest.Must(catalog.ParseName(d.f.table)), nil,
-		[]spec.Update{d.f.metadata().SetBranch(spec.MainBranch, snapshot)})
-	d.f.must(err)
+	d.update(d.f.metadata().SetBranch(spec.MainBranch, snapshot))
 }
 
 func testRollback(f *fixture) {

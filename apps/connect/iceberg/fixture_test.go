@@ -29,7 +29,7 @@ import (
 func TestTables(t *testing.T) {
 	s3 := servers.StartS3(t)
 	ice := servers.StartIceberg(t, s3)
-	for _, test := range []func(*fixture){
+	for _, test := range slices.Concat(rereadingTests, []func(*fixture){
 		testReplacedTask, testLateCommit, testLostResponse, testConflict, testExpiredSnapshots, testRollback,
 		testDroppedTable, testTablesWithDifferentProgress, testFailover, testTwoClusters, testOutage, testBranch,
 		testRollbackPastSetOffsets, testDroppedAfterSetOffsets, testRollbackWithoutHistory, testRenamedTable,
@@ -40,7 +40,7 @@ func TestTables(t *testing.T) {
 		testKeysThatAreNoIDs, testKeysInTwoPartitions, testChangedRoutes, testUntracedCommit, testShortRuns,
 		testLosslessConverters, testIntegerBecomesDouble,
 		testDeadLetters, testRestoredBroker, testCapturedAppends, testConvertedTimes, testFlattenedWithoutHeaders,
-	} {
+	}) {
 		_, name, _ := strings.Cut(runtime.FuncForPC(reflect.ValueOf(test).Pointer()).Name(), "iceberg.test")
 		t.Run(name, func(t *testing.T) {
 			namespace := strings.ToLower(name)
@@ -190,6 +190,8 @@ func (f *fixture) tryOpen(more ...string) (*driver, error) {
 		}
 		return nil
 	}
+	t.OffsetsGroup = "connect-sink"
+	t.OrderKeys = func(context.Context, string) (bool, error) { return false, nil }
 	t.ReadBacklog = func(context.Context, string, string, func([]byte) error) error { return connect.ErrNoTopic }
 	t.Reject = func(_ context.Context, _ *connect.Record, reason error) error {
 		f.Log("rejected:", reason)

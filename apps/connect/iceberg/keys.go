@@ -2,6 +2,7 @@ package iceberg
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"strconv"
@@ -16,6 +17,17 @@ import (
 var errOtherKeys = errors.New("the topic's keys differ from the IDs of its rows, so this key names no row to delete: " +
 	"write a new table with " + upsertSetting + "=true and without " + keysEnding +
 	", or delete with " + operationSetting)
+
+// admit fails unless a record can be written without doubling a row or overtaking its key.
+func (t *target) admit(ctx context.Context, r *connect.Record) (err error) {
+	if t.shape.keys == nil {
+		return t.checkFormerName(r)
+	}
+	if task := t.session.task; !t.isOrdered && task.Partitions[r.From.Topic] > 1 {
+		t.isOrdered, err = task.OrderKeys(ctx, r.From.Topic)
+	}
+	return err
+}
 
 // readDeletedKey takes the record's key for an ID only if earlier records do not contradict that.
 func (t *target) readDeletedKey(c *change) error {
@@ -57,14 +69,14 @@ func (t *target) noteKey(c *change, m *mark) {
 		t.otherKeys[m.Topic] = true
 	}
 	m.Partitions = t.session.task.Partitions[m.Topic]
-	if before := t.next[m.from()].Partitions; before > 0 && before < m.Partitions {
+	if before := t.next[m.from()].Partitions; before > 0 && before < m.Partitions && !t.isOrdered {
 		t.session.task.Report("moved keys", fmt.Sprintf("%s has grown from %d to %d partitions: rows can be outdated "+
 			"if several tasks or runs share the backlog from before that", m.Topic, before, m.Partitions))
 	}
 }
 
 // isOutdated reports whether the key of a prepared change has had a newer record in another
-// partition. Keys move when a topic grows, and a backlog's partitions are read in any order.
+// partition. That happens with key.order=false, or if the timestamps within a partition go back.
 func (t *target) isOutdated(c *change) (bool, error) {
 	s, r := t.session, c.record
 	if t.shape.keys == nil || c.op == opTruncate || s.task.Partitions[r.From.Topic] < 2 || len(s.places) < 2 {

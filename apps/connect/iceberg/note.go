@@ -136,3 +136,11 @@ func (at *place) advance() {
 
 // places has an entry for each partition of a task.
 type places map[connect.Partition]*place
+
+func (all places) checkpoints() connect.Checkpoints {
+	c := connect.Checkpoints{}
+	for p, at := range all {
+		c[p] = at.checkpoint()
+	}
+	return c
+}

@@ -2,6 +2,7 @@ package iceberg
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,18 +20,32 @@ const (
 	offsetsPrefix = "troupe.offsets."
 	// writerProperty has the name of the only connector that may write a table in a directory.
 	writerProperty = "troupe.writer"
+
+	// Longer offsets than summaryBytesMax are in the header of the manifest list, from headerLevel on.
+	// The summary then has inHeader. Every version of the metadata repeats all summaries.
+	summaryBytesMax = 512
+	headerLevel     = 6
+	inHeader        = "in the manifest list"
 )
 
 var errOffsetsChanged = errors.New("its offsets have changed, through an earlier task or a rollback")
 
 // offsets are those of a connector in a branch, and a stored format. They are a table property,
-// which outlasts snapshots. The snapshot's summary has a copy, which a rollback returns to.
+// which outlasts snapshots. Each snapshot has a copy, which a rollback returns to.
 type offsets struct {
 	// Snapshot and Sequence identify the commit, and TimeMS is its time.
 	Snapshot int64  `json:"snapshot"`
 	Sequence int64  `json:"sequence"`
 	TimeMS   int64  `json:"time"`
 	Marks    []mark `json:"marks"`
+	// FoundRows is set if the table had rows before the first of these commits, and no rollback has
+	// followed. A partition without a mark can then have rows.
+	FoundRows bool `json:"foundRows,omitempty"`
+
+	// undone has the marks of the property, if the table's history lacks their commit.
+	undone []mark
+	// isRolledBack is set if the history proves that the rows of the undone commits are gone.
+	isRolledBack bool
 }
 
 // mark is the offset after the last record of a partition that has changed a table.
@@ -61,26 +76,39 @@ func parseOffsets(key, stored string) (o offsets, err error) {
 	return o, nil
 }
 
-// readOffsets returns those that hold for the rows of a snapshot, which can be nil.
-func readOffsets(m *spec.Metadata, head *spec.Snapshot, key string, at places) (offsets, error) {
-	if m.Properties[key] != "" {
-		latest, err := parseOffsets(key, m.Properties[key])
-		if err != nil || !table.IsUndone(m, head, latest.Snapshot, latest.Sequence) {
-			return latest, err
+// readOffsets returns the offsets that hold for the rows of a table.
+func readOffsets(ctx context.Context, t *table.Table, key string) (offsets, error) {
+	m := t.Metadata()
+	latest, err := parseOffsets(key, cmp.Or(m.Properties[key], "{}"))
+	if err != nil || (latest.Snapshot != 0 && !table.IsUndone(m, t.Snapshot(), latest.Snapshot, latest.Sequence)) {
+		return latest, err
+	}
+	line := table.Ancestors(m, t.Snapshot())
+	own := slices.IndexFunc(line, func(s *spec.Snapshot) bool { return s.Summary[key] != "" })
+	if own < 0 {
+		return offsets{undone: latest.Marks, isRolledBack: table.SharesFirst(m, line, latest.Snapshot)}, nil
+	}
+	stored := line[own].Summary[key]
+	if stored == inHeader {
+		stored, err = t.ListHeader(ctx, line[own], key)
+		if err != nil || stored == "" { // a copy of the table can have rewritten the file
+			return offsets{undone: latest.Marks}, err
 		}
 	}
-	line := table.Ancestors(m, head)
-	for _, s := range line {
-		if stored := s.Summary[key]; stored != "" {
-			return parseOffsets(key, stored)
-		}
+	earlier, err := parseOffsets(key, stored)
+	earlier.isRolledBack = true
+	return earlier, err
+}
+
+// addTo stores the offsets with a commit.
+func (o offsets) addTo(c *table.Change, key string, featureLevel int) {
+	encoded, _ := json.Marshal(o)
+	c.Properties = map[string]string{key: string(encoded)}
+	c.Summary = maps.Clone(c.Properties)
+	if len(encoded) > summaryBytesMax && (featureLevel == 0 || featureLevel >= headerLevel) {
+		c.ListHeader = c.Summary
+		c.Summary = map[string]string{key: inHeader}
 	}
-	undone, _ := parseOffsets(key, m.Properties[key])
-	if len(line) > 0 && line[len(line)-1].ParentID != 0 && len(undone.of(at)) > 0 {
-		return offsets{}, errors.New("it was rolled back to a snapshot whose offsets have expired: " +
-			"stop the connector, and set the offsets at which it continues")
-	}
-	return offsets{}, nil
 }
 
 // of returns the marks that hold for a task. Those of other lineages are void.

@@ -28,6 +28,7 @@ const (
 	maintainSetting    = "maintenance.enabled"
 
 	controlCheckSetting = "control.topic.check"
+	renameCheckSetting  = "rename.check"
 
 	createPrefix = "iceberg.tables.auto-create-props."
 	writePrefix  = "iceberg.tables.write-props."
@@ -75,6 +76,7 @@ func settings() []connect.Setting {
 		{Name: bufferSetting, Kind: connect.Integer, Default: "67108864", Min: 1 << 20,
 			Doc: "The memory of a task for rows and keys that are not committed."},
 		flag(controlCheckSetting, "true", "Continues after Apache's sink only if that has completed its last commit."),
+		flag(renameCheckSetting, "true", "Refuses to append records that the table has from a connector of another name."),
 		flag(maintainSetting, "true", "Merges small files, expires snapshots, and deletes the sink's unused files."),
 	}, catalog.Settings())
 }

@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -101,9 +102,7 @@ func (s *sink) resume(ctx context.Context) error {
 	if err := s.checkPredecessor(ctx); err != nil {
 		return err
 	}
-	for p, at := range s.session.places {
-		task.Checkpoints[p] = at.checkpoint()
-	}
+	maps.Copy(task.Checkpoints, s.session.places.checkpoints())
 	if err := s.commit(ctx); err != nil { // offsets that a failover has lowered
 		return err
 	}
@@ -224,20 +223,21 @@ func (s *sink) Flush(ctx context.Context, checkpoints connect.Checkpoints) error
 			return err
 		}
 		if err := s.maintain(ctx); err != nil {
-			return err
+			return errors.Join(err, s.session.task.Commit(ctx, s.session.places.checkpoints()))
 		}
 	}
 	s.schedule.isBusy = false
 	s.session.status.showTables()
-	for p, at := range s.session.places {
-		checkpoints[p] = at.checkpoint()
-	}
+	maps.Copy(checkpoints, s.session.places.checkpoints())
 	return nil
 }
 
 // commit commits each table that has changes. The checkpoints advance only after all have.
 func (s *sink) commit(ctx context.Context) error {
 	s.session.status.showTables()
+	if err := s.checkTables(ctx); err != nil {
+		return err
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.targets)) {
 		if err := s.targets[name].commit(ctx); err != nil {
 			return inTable(name, err)
@@ -251,6 +251,23 @@ func (s *sink) commit(ctx context.Context) error {
 	}
 	s.schedule.began = time.Time{}
 	s.bytes = 0
+	return nil
+}
+
+// checkTables finds a replaced table before another table of the same topics commits. Setting the
+// offsets would otherwise repeat the rows of that commit.
+func (s *sink) checkTables(ctx context.Context) error {
+	if len(s.targets) < 2 || s.session.options.followsTopics() {
+		return nil
+	}
+	for name, t := range s.targets {
+		if maps.Equal(t.stored, t.next) {
+			continue
+		}
+		if err := cmp.Or(t.checkUnchanged(ctx), s.session.checkFence(ctx)); err != nil {
+			return inTable(name, err)
+		}
+	}
 	return nil
 }
 

@@ -50,6 +50,11 @@ func (s *status) showTables() {
 	names := slices.SortedFunc(maps.Keys(s.targets), func(a, b string) int {
 		return cmp.Or(cmp.Compare(s.targets[b].progress.Waiting, s.targets[a].progress.Waiting), cmp.Compare(a, b))
 	})
+	var long error
+	for _, name := range names {
+		long = cmp.Or(long, s.targets[name].checkSnapshots())
+	}
+	s.showError("long history", long)
 	names = names[:min(len(names), shownMax)]
 	for _, name := range s.shown {
 		if !slices.Contains(names, name) {

@@ -3,7 +3,6 @@ package iceberg
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -39,7 +38,11 @@ type target struct {
 	stored, next marks
 	progress     tablestatus.Table
 
-	order order
+	former formerName
+
+	// isOrdered is set once the task is known to get each key's records in their order.
+	isOrdered bool
+	order     order
 	// otherKeys has the topics whose keys are not the IDs of their rows.
 	otherKeys map[string]bool
 
@@ -83,7 +86,11 @@ func (t *target) load(ctx context.Context) error {
 // resume reads the table's offsets, and checks that the logs still have their records.
 func (t *target) resume(ctx context.Context) error {
 	s := t.session
-	all, err := t.offsets()
+	var all offsets
+	err := s.retry(ctx, func() (err error) {
+		all, err = t.offsets(ctx)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -102,7 +109,7 @@ func (t *target) resume(ctx context.Context) error {
 		own[p] = connect.Checkpoint{Next: m.Next, Checksum: m.Checksum}
 		t.otherKeys[p.Topic] = t.otherKeys[p.Topic] || m.HasOtherKeys
 	}
-	if err := t.checkHistory(ctx, all); err != nil {
+	if err := cmp.Or(t.checkRereading(ctx, all), t.findFormerName(ctx, all), t.checkHistory(ctx, all)); err != nil {
 		return err
 	}
 	if err := s.task.Rewind(ctx, own); err != nil {
@@ -125,8 +132,7 @@ func (t *target) resume(ctx context.Context) error {
 // commit. It does not fail, since a rewrite by another program looks the same as a rollback.
 func (t *target) checkHistory(ctx context.Context, last offsets) error {
 	s := t.session
-	follows := func(at *spec.Snapshot) bool { return at.ID == last.Snapshot || at.ParentID == last.Snapshot }
-	if len(t.stored) == 0 || slices.ContainsFunc(table.Ancestors(t.table.Metadata(), t.table.Snapshot()), follows) {
+	if len(t.stored) == 0 || table.Descends(t.table.Metadata(), t.table.Snapshot(), last.Snapshot) {
 		return nil
 	}
 	isProof := func(e spec.Entry) bool {
@@ -157,9 +163,9 @@ func (t *target) offsetsKey() string {
 	return offsetsPrefix + t.table.Branch() + "." + t.session.task.Name
 }
 
-func (t *target) offsets() (offsets, error) {
+func (t *target) offsets(ctx context.Context) (offsets, error) {
 	s := t.session
-	all, err := readOffsets(t.table.Metadata(), t.table.Snapshot(), t.offsetsKey(), s.places)
+	all, err := readOffsets(ctx, t.table, t.offsetsKey())
 	return all, cmp.Or(err, all.checkFormer(s.options.noteName(t.name), s.places))
 }
 
@@ -196,7 +202,7 @@ func (t *target) tryCommit(ctx context.Context) error {
 	if err := t.refresh(ctx); err != nil {
 		return err
 	}
-	all, err := t.offsets()
+	all, err := t.offsets(ctx)
 	switch own := all.of(s.places); {
 	case err != nil:
 		return err
@@ -213,11 +219,17 @@ func (t *target) tryCommit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if all.Marks == nil {
+		all.FoundRows, err = t.hasRows(ctx)
+		if err != nil {
+			return err
+		}
+	}
 	c.SnapshotID = table.NewSnapshotID()
-	encoded, _ := json.Marshal(offsets{Snapshot: c.SnapshotID, Sequence: t.table.NextSequenceNumber(),
-		TimeMS: time.Now().UnixMilli(), Marks: all.with(t.next)})
-	c.Summary = map[string]string{t.offsetsKey(): string(encoded)}
-	c.Properties = maps.Clone(c.Summary)
+	next := offsets{Snapshot: c.SnapshotID, Sequence: t.table.NextSequenceNumber(), TimeMS: time.Now().UnixMilli(),
+		Marks: all.with(t.next), FoundRows: all.FoundRows && !all.isRolledBack}
+	next.addTo(&c, t.offsetsKey(), s.task.FeatureLevel)
+	c.Properties[originProperty] = t.origin()
 	if s.catalog.IsDirectory() {
 		c.Properties[writerProperty] = s.task.Name
 	}
@@ -229,7 +241,10 @@ func (t *target) tryCommit(ctx context.Context) error {
 func (t *target) maintain(ctx context.Context, interval time.Duration) error {
 	s := t.session
 	if time.Since(t.loaded) >= interval {
-		if err := t.checkIdle(ctx); err != nil {
+		if err := t.checkUnchanged(ctx); err != nil {
+			return err
+		}
+		if err := t.bind(); err != nil {
 			return err
 		}
 	} else if t.isMaintained {
@@ -241,7 +256,8 @@ func (t *target) maintain(ctx context.Context, interval time.Duration) error {
 		return nil
 	}
 	if t.maintainer == nil {
-		t.maintainer = maintain.New(maintain.Options{MemoryBytes: int64(s.options.bufferBytes)})
+		t.maintainer = maintain.New(maintain.Options{MemoryBytes: int64(s.options.bufferBytes),
+			IsForeign: t.origin() != originSink, Writers: s.task.Count})
 	}
 	hasMore, err := t.maintainer.Run(ctx, t.table)
 	t.isMaintained = !hasMore || err != nil
@@ -251,13 +267,16 @@ func (t *target) maintain(ctx context.Context, interval time.Duration) error {
 	return nil
 }
 
-func (t *target) checkIdle(ctx context.Context) error {
-	if err := t.session.retry(ctx, func() error { return t.refresh(ctx) }); err != nil {
+// checkUnchanged fails unless the table still has the marks that the task has last seen.
+func (t *target) checkUnchanged(ctx context.Context) error {
+	return t.session.retry(ctx, func() error {
+		if err := t.refresh(ctx); err != nil {
+			return err
+		}
+		all, err := t.offsets(ctx)
+		if err == nil && !maps.Equal(all.of(t.session.places), t.stored) {
+			return errOffsetsChanged
+		}
 		return err
-	}
-	all, err := t.offsets()
-	if err == nil && !maps.Equal(all.of(t.session.places), t.stored) {
-		return errOffsetsChanged
-	}
-	return cmp.Or(err, t.bind())
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +15,7 @@ import (
 )
 
 const (
-	// historyMax bounds the snapshots of the sink's branch, unless an age is set for them.
+	// historyMax is the number of snapshots that each task keeps by default in the sink's own table.
 	historyMax = 100
 	// Snapshots expire once there are expiredMin of them, or after expiryInterval.
 	expiredMin, expiredMax = 10, 500
@@ -43,7 +44,7 @@ func planExpiry(m *spec.Metadata, branch string, p policy, nowMS int64) (refs []
 		for i, s := range table.Ancestors(m, m.Head(name)) {
 			isYoung := nowMS-s.TimestampMS <= cmp.Or(ref.MaxSnapshotAgeMS, p.snapshotAgeMS)
 			isNeeded := int64(i) < cmp.Or(int64(ref.MinSnapshotsToKeep), p.snapshotsMin)
-			keeps = keeps && (isNeeded || (isYoung && (!isCounted || i < historyMax)))
+			keeps = keeps && (isNeeded || (isYoung && (!isCounted || i < p.snapshotsMax)))
 			isKept[s.ID] = isKept[s.ID] || keeps
 			isOnBranch[s.ID] = true
 		}
@@ -61,6 +62,7 @@ func planExpiry(m *spec.Metadata, branch string, p policy, nowMS int64) (refs []
 
 // expirer removes snapshots from the metadata. The collector deletes their files later.
 type expirer struct {
+	options Options
 	// last is the time of the last commit.
 	last time.Time
 	// hasAskedToPrune keeps a catalog that refuses pruneProperty from blocking every expiry.
@@ -102,7 +104,15 @@ func (e *expirer) plan(t *table.Table, now time.Time) (c table.Change, err error
 	if isUnset && len(m.MetadataLog) >= 90 && !e.hasAskedToPrune {
 		c.Properties = map[string]string{pruneProperty: "true"}
 	}
+	p.snapshotsMax *= max(e.options.Writers, 1)
+	if e.options.IsForeign {
+		p.snapshotsMax = math.MaxInt
+	}
 	refs, snapshots := planExpiry(m, t.Branch(), p, now.UnixMilli())
+	other := slices.IndexFunc(snapshots, func(s *spec.Snapshot) bool { return !t.IsOwn(s.ManifestList) })
+	if other >= 0 && e.options.IsForeign && !p.hasAge && m.Refs[t.Branch()].MaxSnapshotAgeMS == 0 {
+		snapshots = snapshots[:other]
+	}
 	interval := min(expiryInterval.Milliseconds(), p.snapshotAgeMS)
 	if len(snapshots) < expiredMin && now.Sub(e.last).Milliseconds() < interval {
 		return c, nil
@@ -113,10 +123,15 @@ func (e *expirer) plan(t *table.Table, now time.Time) (c table.Change, err error
 	for _, s := range snapshots[:min(len(snapshots), expiredMax)] {
 		c.Updates = append(c.Updates, spec.RemoveSnapshots([]int64{s.ID})) // older catalogs take only one
 	}
-	for name, ref := range m.Refs {
+	c.Requirements = assertOtherRefs(t)
+	return c, nil
+}
+
+func assertOtherRefs(t *table.Table) (all []spec.Requirement) {
+	for name, ref := range t.Metadata().Refs {
 		if name != t.Branch() {
-			c.Requirements = append(c.Requirements, spec.AssertRef(name, ref.SnapshotID))
+			all = append(all, spec.AssertRef(name, ref.SnapshotID))
 		}
 	}
-	return c, nil
+	return all
 }

@@ -31,6 +31,11 @@ const (
 type Options struct {
 	// MemoryBytes limits a merged file to half of it, since files are built in memory.
 	MemoryBytes int64
+	// IsForeign is set for a table that the sink has not created. Its snapshots expire only by age,
+	// and those of other writers only if that age is set.
+	IsForeign bool
+	// Writers is the number of tasks that commit to the table. Each adds to the snapshots that stay.
+	Writers int
 	// Now replaces time.Now for the ages of files and snapshots.
 	Now func() time.Time
 }
@@ -42,6 +47,7 @@ type Maintainer struct {
 	merger    merger
 	expirer   expirer
 	collector collector
+	schemas   schemaRemover
 }
 
 // New returns a maintainer.
@@ -59,7 +65,8 @@ func (m *Maintainer) Run(ctx context.Context, t *table.Table) (hasMore bool, err
 	now := m.options.Now()
 	if uuid := t.Metadata().UUID; uuid != m.uuid {
 		*m = Maintainer{options: m.options, uuid: uuid, merger: newMerger(m.options.MemoryBytes),
-			collector: collector{references: newReferences(), started: now}}
+			collector: collector{references: newReferences(), started: now},
+			expirer:   expirer{options: m.options}, schemas: schemaRemover{isOff: m.options.IsForeign}}
 	}
 	for _, step := range []struct {
 		name string
@@ -68,6 +75,7 @@ func (m *Maintainer) Run(ctx context.Context, t *table.Table) (hasMore bool, err
 		{"merging files", m.merger.run},
 		{"deleting unused files", m.collector.run}, // it reads snapshots before they expire
 		{"expiring snapshots", m.expirer.run},
+		{"removing unused schemas", m.schemas.run},
 	} {
 		more, stepErr := step.run(ctx, t, now)
 		hasMore = hasMore || more
@@ -93,6 +101,8 @@ type policy struct {
 	// hasAge is true if the table sets snapshotAgeMS.
 	hasAge                                bool
 	snapshotAgeMS, refAgeMS, snapshotsMin int64
+	// snapshotsMax bounds the snapshots of the sink's branch, unless an age is set for them.
+	snapshotsMax int
 	// grace is how long the files of an expired snapshot stay for running readers.
 	grace time.Duration
 }
@@ -113,6 +123,7 @@ func parsePolicy(properties map[string]string) (p policy, err error) {
 	p = policy{
 		collects:      allowsCollection(properties),
 		targetBytes:   number("write.target-file-size-bytes", 128<<20),
+		snapshotsMax:  historyMax,
 		hasAge:        properties[ageProperty] != "",
 		snapshotAgeMS: number(ageProperty, 5*dayMS),
 		refAgeMS:      number("history.expire.max-ref-age-ms", math.MaxInt64),

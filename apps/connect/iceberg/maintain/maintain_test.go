@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/fileio"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/icetest"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
+	"github.com/troupe-broker/troupe/apps/connect/iceberg/table"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -172,4 +173,43 @@ func TestDeletesOfLargeFilesAreMergedAndThenApplied(t *testing.T) {
 	equal(t, f.rows(), rows[4:2500])
 	equal(t, f.Snapshot().Summary["total-records"], "2500")
 	equal(t, f.Snapshot().Summary["total-delete-files"], "1")
+}
+
+func TestAForeignTableKeepsItsHistory(t *testing.T) {
+	f := inDirectory(t, "")
+	for range historyMax + 20 {
+		f.commit(table.Change{Operation: "append"})
+	}
+	f.as("other").appendEach(0)
+	f = f.as("sink")
+	f.appendEach(1)
+	left := func(ahead time.Duration, writers int, isForeign bool) int {
+		f.maintainer.options.Writers = writers
+		f.maintainer.options.IsForeign = isForeign
+		f.maintainer = New(f.maintainer.options)
+		f.ahead = ahead
+		f.maintain()
+		return len(f.Metadata().Snapshots)
+	}
+	equal(t, left(time.Hour, 1, true), historyMax+22)
+	equal(t, left(time.Hour, 2, false), historyMax+22)
+	equal(t, left(time.Hour, 1, false), historyMax)
+	equal(t, left(1000*time.Hour, 1, true), 2)
+	f.update(spec.SetProperties(pairs(noHistory)))
+	equal(t, left(1000*time.Hour, 1, true), 1)
+}
+
+func TestUnusedSchemasAreRemoved(t *testing.T) {
+	f := inDirectory(t, "")
+	f.appendEach(0)
+	for range 30 {
+		next := f.Metadata().Schema().Clone()
+		id := next.LastID() + 1
+		next.Fields = append(next.Fields, spec.Field{ID: id, Name: fmt.Sprint("c", id), Type: spec.Type{Kind: spec.Long}})
+		f.update(spec.AddSchema(next, id), spec.SetCurrentSchema(-1))
+	}
+	f.maintain()
+	equal(t, len(f.Metadata().Schemas), recentSchemas+1)
+	equal(t, f.Metadata().Schemas[0].ID, *f.Snapshot().SchemaID)
+	equal(t, len(f.rows()), 1)
 }

@@ -59,8 +59,8 @@ func listSchema(isV2 bool) object {
 		optional(519, "key_metadata", "bytes"))
 }
 
-// EncodeManifestList returns the manifest list of a snapshot.
-func EncodeManifestList(m *Metadata, s *Snapshot, manifests []ManifestFile) ([]byte, error) {
+// EncodeManifestList returns the manifest list of a snapshot, with more in its header.
+func EncodeManifestList(m *Metadata, s *Snapshot, manifests []ManifestFile, more map[string]string) ([]byte, error) {
 	records := make([]any, len(manifests))
 	for i, f := range manifests {
 		stored := &storedManifest{f.Path, f.Bytes, f.SpecID, 0, &f.SequenceNumber, &f.MinSequenceNumber, &f.SnapshotID,
@@ -78,8 +78,21 @@ func EncodeManifestList(m *Metadata, s *Snapshot, manifests []ManifestFile) ([]b
 		}
 		records[i] = stored
 	}
-	return writeAvro(listSchema(m.FormatVersion > 1), object{"format-version": m.FormatVersion, "snapshot-id": s.ID,
-		"parent-snapshot-id": nonZero(s.ParentID), "sequence-number": s.SequenceNumber}, records)
+	header := object{"format-version": m.FormatVersion, "snapshot-id": s.ID,
+		"parent-snapshot-id": nonZero(s.ParentID), "sequence-number": s.SequenceNumber}
+	for key, value := range more {
+		header[key] = value
+	}
+	return writeAvro(listSchema(m.FormatVersion > 1), header, records)
+}
+
+// HeaderValue returns a value in the header of a manifest list, or "".
+func HeaderValue(data []byte, key string) (string, error) {
+	var header avroHeader
+	if _, err := headerSchema().Decode(data, &header); err != nil {
+		return "", fmt.Errorf("a manifest list cannot be read: %w", err)
+	}
+	return string(header.Meta[key]), nil
 }
 
 // DecodeManifestList returns the manifests of a snapshot.

@@ -55,7 +55,7 @@ func TestManifestsKeepEntries(t *testing.T) {
 		equal(t, manifest.MinSequenceNumber, sequence)
 		equal(t, manifest.Partitions[8], PartitionSummary{true, new(false), []byte{}, []byte{}})
 
-		list := must(EncodeManifestList(m, s, []ManifestFile{manifest}))
+		list := must(EncodeManifestList(m, s, []ManifestFile{manifest}, nil))
 		list = bytes.Replace(list, []byte("added_files_count"), []byte("named_differently"), 1)
 		equal(t, must(DecodeManifestList(list)), []ManifestFile{manifest})
 
@@ -81,10 +81,10 @@ func FuzzManifests(f *testing.F) {
 	entries := []Entry{{File: DataFile{Path: "a", Partition: []any{"x", DecimalOf(1)}}}}
 	data, manifest, _ := EncodeManifest(m, &Snapshot{}, "m", entries)
 	f.Add(data)
-	f.Add(must(EncodeManifestList(m, &Snapshot{}, []ManifestFile{manifest})))
+	f.Add(must(EncodeManifestList(m, &Snapshot{}, []ManifestFile{manifest}, nil)))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if list, err := DecodeManifestList(data); err == nil {
-			_, _ = EncodeManifestList(m, &Snapshot{}, list) // it must not panic
+			_, _ = EncodeManifestList(m, &Snapshot{}, list, nil) // it must not panic
 		}
 		if entries, err := DecodeManifest(m, manifest, data); err == nil {
 			_, _, _ = EncodeManifest(m, &Snapshot{}, "m", entries)

@@ -119,3 +119,15 @@ func FuzzMetadata(f *testing.F) {
 		}
 	})
 }
+
+func TestStatisticsExpireWithTheirSnapshots(t *testing.T) {
+	const kept = `{"snapshot-id":9007199254740993}`
+	both := []byte(`[{"snapshot-id":9007199254740992},` + kept + `]`)
+	m := &Metadata{other: map[string]json.RawMessage{"statistics": both, "partition-statistics": both}}
+	next := must(m.Apply([]Update{RemoveSnapshots([]int64{9007199254740992})}, "", 0))
+	for name, before := range m.other {
+		if string(next.other[name]) != "["+kept+"]" || !bytes.Equal(before, both) {
+			t.Errorf("%s is %s, and %s in the earlier version", name, next.other[name], before)
+		}
+	}
+}

@@ -15,6 +15,7 @@ type Update struct {
 	Schema       *Schema           `json:"schema,omitempty"`
 	LastColumnID int               `json:"last-column-id,omitempty"`
 	SchemaID     *int              `json:"schema-id,omitempty"`
+	SchemaIDs    []int             `json:"schema-ids,omitzero"`
 	Snapshot     *Snapshot         `json:"snapshot,omitempty"`
 	SnapshotIDs  []int64           `json:"snapshot-ids,omitzero"`
 	Updates      map[string]string `json:"updates,omitzero"`
@@ -30,6 +31,9 @@ func AddSchema(s *Schema, lastColumnID int) Update {
 
 // SetCurrentSchema selects a schema. The id -1 stands for the one that the commit has added.
 func SetCurrentSchema(id int) Update { return Update{Action: "set-current-schema", SchemaID: &id} }
+
+// RemoveSchemas removes schemas that nothing uses.
+func RemoveSchemas(ids []int) Update { return Update{Action: "remove-schemas", SchemaIDs: ids} }
 
 // AddSnapshot adds a snapshot, which belongs to no branch yet.
 func AddSnapshot(s *Snapshot) Update { return Update{Action: "add-snapshot", Snapshot: s} }
@@ -93,6 +97,10 @@ func (m *Metadata) Apply(updates []Update, previousFile string, nowMS int64) (*M
 			if next.Schema() == nil {
 				err = errors.New("the schema does not exist")
 			}
+		case "remove-schemas":
+			next.Schemas = slices.DeleteFunc(slices.Clone(next.Schemas), func(s *Schema) bool {
+				return s.ID != next.CurrentSchemaID && slices.Contains(u.SchemaIDs, s.ID)
+			})
 		case "add-snapshot":
 			err = next.addSnapshot(u.Snapshot)
 		case "set-snapshot-ref":
@@ -182,7 +190,23 @@ func (m *Metadata) removeSnapshots(ids []int64) error {
 			m.SnapshotLog = log[i+1:]
 		}
 	}
+	m.removeStatistics(removed)
 	return nil
+}
+
+// removeStatistics removes the entries that other programs have stored for some snapshots.
+func (m *Metadata) removeStatistics(snapshots map[int64]bool) {
+	m.other = maps.Clone(m.other)
+	for _, name := range []string{"statistics", "partition-statistics"} {
+		var entries []map[string]json.RawMessage
+		if json.Unmarshal(m.other[name], &entries) != nil {
+			continue
+		}
+		m.other[name], _ = json.Marshal(slices.DeleteFunc(entries, func(e map[string]json.RawMessage) bool {
+			var id int64
+			return json.Unmarshal(e["snapshot-id"], &id) == nil && snapshots[id]
+		}))
+	}
 }
 
 // Requirement is a condition of a commit, with the JSON of the REST catalog.

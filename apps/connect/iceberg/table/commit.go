@@ -34,8 +34,10 @@ type Change struct {
 	Removed []string
 	// Summary is added to that of the snapshot, and Properties to those of the table.
 	Summary, Properties map[string]string
-	Updates             []spec.Update
-	Requirements        []spec.Requirement
+	// ListHeader is added to the header of the manifest list, which lasts as long as the snapshot.
+	ListHeader   map[string]string
+	Updates      []spec.Update
+	Requirements []spec.Requirement
 }
 
 // NewSnapshotID returns a random one.
@@ -150,7 +152,7 @@ func (d *draft) write(ctx context.Context, t *Table, c Change) error {
 			d.manifests = slices.Insert(d.manifests, 0, manifest)
 		}
 	}
-	data, err := spec.EncodeManifestList(t.Metadata(), d.snapshot, d.manifests)
+	data, err := spec.EncodeManifestList(t.Metadata(), d.snapshot, d.manifests, c.ListHeader)
 	if err != nil {
 		return err
 	}

@@ -98,3 +98,12 @@ func (t *Table) Files(ctx context.Context) (live []spec.Entry, err error) {
 	}
 	return live, nil
 }
+
+// ListHeader returns a value of [Change.ListHeader], or "" if the snapshot has none.
+func (t *Table) ListHeader(ctx context.Context, s *spec.Snapshot, key string) (string, error) {
+	data, err := t.IO().Read(ctx, s.ManifestList, manifestBytesMax)
+	if err != nil {
+		return "", err
+	}
+	return spec.HeaderValue(data, key)
+}

@@ -26,10 +26,8 @@ func IsUndone(m *spec.Metadata, head *spec.Snapshot, id, sequenceNumber int64) b
 	if len(line) == 0 {
 		return true
 	}
-	for _, s := range line {
-		if s.ID == id || s.ParentID == id {
-			return false
-		}
+	if Descends(m, head, id) {
+		return false
 	}
 	oldest, own := line[len(line)-1], m.Snapshot(id)
 	if oldest.SequenceNumber < sequenceNumber {
@@ -46,4 +44,20 @@ func IsUndone(m *spec.Metadata, head *spec.Snapshot, id, sequenceNumber int64) b
 		}
 	}
 	return own != nil && (oldest.ParentID == 0 || slices.Contains(Ancestors(m, own), oldest))
+}
+
+// Descends reports whether a snapshot is known to be a head or one of its ancestors.
+func Descends(m *spec.Metadata, head *spec.Snapshot, id int64) bool {
+	return id != 0 &&
+		slices.ContainsFunc(Ancestors(m, head), func(s *spec.Snapshot) bool { return s.ID == id || s.ParentID == id })
+}
+
+// SharesFirst reports whether a line of ancestors reaches the table's very first snapshot, and
+// another snapshot descends from that too.
+func SharesFirst(m *spec.Metadata, line []*spec.Snapshot, id int64) bool {
+	if len(line) == 0 {
+		return false
+	}
+	oldest := line[len(line)-1]
+	return oldest.ParentID == 0 && oldest.SequenceNumber <= 1 && Descends(m, m.Snapshot(id), oldest.ID)
 }
