@@ -25,7 +25,6 @@ const (
 var oversized = map[string]int{
 	"actors/partition.Partition":              166,
 	"actors/controller/metadata.StateMachine": 162,
-	"apps/connect/postgres/capture.options":   206,
 }
 
 // TestNoTypeHasManyJobs counts the methods of each type, with those of its wrappers.

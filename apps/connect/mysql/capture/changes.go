@@ -34,7 +34,7 @@ func (s *source) mapTable(e *binlog.Event) (err error) {
 	}
 	m := &mappedTable{event: binlog.Event{Body: bytes.Clone(e.Body)}}
 	m.name.Database, m.name.Table, err = e.TableName()
-	m.isCaptured = s.isCaptured(m.name)
+	m.isCaptured = s.tables.isCaptured(m.name)
 	s.mapped[e.TableID()] = m
 	return err
 }
@@ -52,11 +52,11 @@ func (s *source) describe(ctx context.Context, m *mappedTable) error {
 	if err != nil {
 		return err
 	}
-	s.history.Put(definition)
+	s.tables.history.Put(definition)
 	m.isCaptured = !definition.IsSequence
 	m.oldRow = make([]core.Cell, len(definition.Columns))
 	m.newRow = slices.Clone(m.oldRow)
-	m.table, err = s.newTable(definition, logged)
+	m.table, err = s.tables.newTable(definition, logged)
 	return err
 }
 
@@ -68,7 +68,7 @@ func (s *source) applyRows(ctx context.Context, e *binlog.Event, kind binlog.Kin
 		return nil
 	case m == nil:
 		return &undecodable{cause: errors.New("the binlog has rows without a table map")}
-	case m.isCaptured && m.table == nil && s.leavesToSnapshot(m.name):
+	case m.isCaptured && m.table == nil && s.snapshots.leavesToSnapshot(m.name):
 		return nil
 	case m.isCaptured && m.table == nil:
 		if err := s.describe(ctx, m); err != nil {
@@ -92,7 +92,7 @@ func (s *source) applyRows(ctx context.Context, e *binlog.Event, kind binlog.Kin
 	case binlog.Delete:
 		after = nil
 	}
-	return s.addRows(ctx, m, s.sourceAt(e, m.table), s.Keep(images), before, after)
+	return s.addRows(ctx, m, s.sourceAt(e, m.table), s.events.Keep(images), before, after)
 }
 
 // writtenRows returns how many rows of the current event were written before a restart.
@@ -130,10 +130,10 @@ func (s *source) addRows(ctx context.Context, m *mappedTable, source []any, imag
 			continue
 		}
 		err = s.addRow(ctx, t, before, after, source)
-		if err == nil && s.IsFull() {
+		if err == nil && s.events.IsFull() {
 			x.rows[t.fullName] = earlier + row + 1
 			s.notePartial(row + 1)
-			s.reportLag(time.Since(x.group.Time))
+			s.status.reportLag(time.Since(x.group.Time))
 			err = s.flush(ctx)
 		}
 	}
@@ -144,9 +144,9 @@ func (s *source) addRows(ctx context.Context, m *mappedTable, source []any, imag
 // completeInheritedRow adds all records of Debezium's last row but the first. A delete, its
 // tombstone and a new key's create share one offset, and Debezium can stop between them.
 func (s *source) completeInheritedRow(ctx context.Context, t *table, before, after []core.Cell, source []any) error {
-	first := len(s.Records)
-	err := s.AddChange(ctx, s.task, t.Table, before, after, s.newSource(source))
-	s.Records = slices.Delete(s.Records, first, min(first+1, len(s.Records)))
+	first := len(s.events.Records)
+	err := s.events.AddChange(ctx, s.task, t.Table, before, after, s.newSource(source))
+	s.events.Records = slices.Delete(s.events.Records, first, min(first+1, len(s.events.Records)))
 	return err
 }
 
@@ -155,23 +155,23 @@ func (s *source) addRow(ctx context.Context, t *table, before, after []core.Cell
 		s.receiveSignal(t, after)
 	}
 	if len(s.at.Requests.Incremental) > 0 {
-		s.noteRow(t, before, after)
+		s.snapshots.noteRow(t, before, after)
 	}
 	isPassing := false
-	if s.needsSnapshot() {
-		before, after, isPassing, err = s.keepRead(ctx, t, before, after)
+	if s.at.needsSnapshot() {
+		before, after, isPassing, err = s.snapshots.keepRead(ctx, t, before, after)
 	}
 	if err != nil || (before == nil && after == nil) {
 		return err
 	}
 	if query, has := source[sourceQuery].(string); has {
-		s.Bytes += len(query)
+		s.events.Bytes += len(query)
 	}
-	from := len(s.Records)
+	from := len(s.events.Records)
 	if isPassing { // the snapshot will not find the row
-		err = s.AddChange(ctx, s.task, t.Table, nil, before, s.newSource(source))
+		err = s.events.AddChange(ctx, s.task, t.Table, nil, before, s.newSource(source))
 	}
-	err = cmp.Or(err, s.AddChange(ctx, s.task, t.Table, before, after, s.newSource(source)))
+	err = cmp.Or(err, s.events.AddChange(ctx, s.task, t.Table, before, after, s.newSource(source)))
 	s.numberEvents(from)
 	return err
 }
@@ -179,13 +179,14 @@ func (s *source) addRow(ctx context.Context, t *table, before, after []core.Cell
 // numberEvents fills the field "transaction" of the records from an index on. It puts a BEGIN
 // before the first event of a transaction.
 func (s *source) numberEvents(from int) {
-	if s.boundaries == nil || from == len(s.Records) {
+	if s.boundaries == nil || from == len(s.events.Records) {
 		return
 	}
 	x, isFirst := &s.transaction, len(s.at.Events) == 0
-	s.at.Events = core.NumberEvents(s.Records[from:], x.id, s.at.Events)
+	s.at.Events = core.NumberEvents(s.events.Records[from:], x.id, s.at.Events)
 	if isFirst {
-		s.Records = slices.Insert(s.Records, from, s.boundaries.Record(x.id, x.group.Time.UnixMilli(), nil))
+		s.events.Records = slices.Insert(s.events.Records, from,
+			s.boundaries.Record(x.id, x.group.Time.UnixMilli(), nil))
 	}
 }
 
@@ -193,7 +194,7 @@ func (s *source) numberEvents(from int) {
 func (s *source) receiveSignal(t *table, row []core.Cell) {
 	var texts [3]string
 	if len(row) < len(texts) {
-		s.rejectSignal("all signals", "the signal table needs the columns id, type and data, in this order")
+		s.status.rejectSignal("all signals", "the signal table needs the columns id, type and data, in this order")
 		return
 	}
 	for i := range texts {
@@ -203,23 +204,23 @@ func (s *source) receiveSignal(t *table, row []core.Cell) {
 		}
 	}
 	signal := core.NewSignal(texts[0], texts[1], texts[2])
-	dropsChunk, err := s.at.Requests.Obey(signal, s.signalTargets(), s.task.Log)
+	dropsChunk, err := s.at.Requests.Obey(signal, s.tables.signalTargets(), s.task.Log)
 	if err != nil {
-		s.rejectSignal(signal.ID, err.Error())
+		s.status.rejectSignal(signal.ID, err.Error())
 	}
 	if dropsChunk {
-		s.window = window{}
+		s.snapshots.window = window{}
 	}
-	s.reportIncremental("")
+	s.snapshots.reportIncremental("")
 }
 
-func (s *source) signalTargets() (all core.Captured[schema.Name]) {
+func (s *definitions) signalTargets() (all core.Captured[schema.Name]) {
 	for _, t := range s.capturedTables() {
 		all = append(all, core.Named[schema.Name]{ID: t.Name, Name: t.Name.String()})
 	}
 	return all
 }
 
-func (s *source) rejectSignal(id, cause string) {
+func (s *reporter) rejectSignal(id, cause string) {
 	s.at.Rejected = core.RejectSignal(s.task, s.at.Rejected, id, cause)
 }

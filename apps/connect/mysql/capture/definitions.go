@@ -10,9 +10,26 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/troupe-broker/troupe/apps/connect/mysql"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/binlog"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
+
+// definitions knows the tables at the position: their columns, masks, and which are captured.
+type definitions struct {
+	options *options
+	task    *connect.SourceTask
+	db      *mysql.Conn
+	log     *serverLog
+	status  *reporter
+
+	history *schema.History
+	// dialect reads the server's DDL.
+	dialect      *schema.Server
+	guards       *guards
+	sourceSchema *connect.Schema
+}
 
 // The catalog shows the tables at the end of the log. So a definition from there counts only if no
 // DDL after the position names its table.
@@ -22,35 +39,35 @@ import (
 func (s *source) loadDefinitions(ctx context.Context, replacesAll bool) (isComplete bool, err error) {
 	var names []schema.Name
 	if replacesAll {
-		s.protectAll()
-		earlier := s.history.Tables()
-		err = s.history.Load(schema.On(ctx, s.db))
+		s.tables.protectAll()
+		earlier := s.tables.history.Tables()
+		err = s.tables.history.Load(schema.On(ctx, s.db))
 		for _, t := range earlier {
-			if loaded := s.history.Table(t.Name); loaded != nil {
-				s.history.Put(withFormerNames(loaded, t))
+			if loaded := s.tables.history.Table(t.Name); loaded != nil {
+				s.tables.history.Put(withFormerNames(loaded, t))
 			}
 		}
-		for _, t := range s.history.Tables() {
+		for _, t := range s.tables.history.Tables() {
 			names = append(names, t.Name)
 		}
 	} else {
-		names, err = s.history.LoadMissing(schema.On(ctx, s.db))
+		names, err = s.tables.history.LoadMissing(schema.On(ctx, s.db))
 	}
 	if err != nil {
 		return false, err
 	}
-	altered, err := s.findAltered(ctx, s.at.Place, names)
+	altered, err := s.tables.findAltered(ctx, s.at.Place, names)
 	for _, name := range altered {
-		unknown := *s.history.Table(name)
+		unknown := *s.tables.history.Table(name)
 		unknown.Unknown = "its definition at the offset is not stored"
-		s.history.Put(&unknown)
+		s.tables.history.Put(&unknown)
 	}
-	s.protectAll()
+	s.tables.protectAll()
 	return altered == nil, err
 }
 
 // findAltered returns the tables that DDL names between a place and the end of the log.
-func (s *source) findAltered(ctx context.Context, from binlog.Place, names []schema.Name) ([]schema.Name, error) {
+func (s *definitions) findAltered(ctx context.Context, from binlog.Place, names []schema.Name) ([]schema.Name, error) {
 	if len(names) == 0 {
 		return nil, nil
 	}
@@ -84,16 +101,16 @@ func (s *source) findAltered(ctx context.Context, from binlog.Place, names []sch
 // definitionFor returns the definition of a table map's rows.
 func (s *source) definitionFor(ctx context.Context, name schema.Name, m *replication.TableMapEvent,
 ) (*schema.Table, error) {
-	known := s.history.Table(name)
-	matched, mismatch := s.dialect.Match(known, m)
+	known := s.tables.history.Table(name)
+	matched, mismatch := s.tables.dialect.Match(known, m)
 	if mismatch == nil {
 		return matched, nil
 	}
-	current, err := s.dialect.ReadTable(schema.On(ctx, s.db), name)
+	current, err := s.tables.dialect.ReadTable(schema.On(ctx, s.db), name)
 	if err != nil {
 		return nil, err
 	}
-	switch altered, err := s.findAltered(ctx, s.transaction.group.End, []schema.Name{name}); {
+	switch altered, err := s.tables.findAltered(ctx, s.transaction.group.End, []schema.Name{name}); {
 	case err != nil:
 		return nil, err
 	case altered != nil:
@@ -101,7 +118,7 @@ func (s *source) definitionFor(ctx context.Context, name schema.Name, m *replica
 	case current == nil:
 		return nil, fmt.Errorf("the catalog does not show the table %s: grant SELECT on it, or leave it out", name)
 	}
-	matched, mismatch = s.dialect.Match(withFormerNames(current, cmp.Or(known, current)), m)
+	matched, mismatch = s.tables.dialect.Match(withFormerNames(current, cmp.Or(known, current)), m)
 	if mismatch != nil {
 		return nil, &undecodable{name, mismatch}
 	}
@@ -109,17 +126,17 @@ func (s *source) definitionFor(ctx context.Context, name schema.Name, m *replica
 }
 
 // isCaptured reports whether a table's changes become events.
-func (s *source) isCaptured(name schema.Name) bool {
+func (s *definitions) isCaptured(name schema.Name) bool {
 	t := s.history.Table(name)
-	return s.captures(name) && !s.isShadow(name) && (t == nil || !t.IsSequence)
+	return s.options.captures(name) && !s.isShadow(name) && (t == nil || !t.IsSequence)
 }
 
 // isShadow reports whether a table is the working copy of an online schema change. Its rows would
 // repeat those of the original, without the masks.
-func (s *source) isShadow(name schema.Name) bool {
+func (s *definitions) isShadow(name schema.Name) bool {
 	return slices.ContainsFunc(originalsOf(name.Table), func(original string) bool {
 		return s.history.Table(schema.Name{Database: name.Database, Table: original}) != nil
-	}) && !s.Tables.Include.Names(name.String())
+	}) && !s.options.Tables.Include.Names(name.String())
 }
 
 // originalsOf returns the tables for which gh-ost or pt-online-schema-change would use a name.
@@ -134,11 +151,11 @@ func originalsOf(table string) (originals []string) {
 }
 
 // capturedTables returns them in the order of table.include.list, and then by name.
-func (s *source) capturedTables() []*schema.Table {
+func (s *definitions) capturedTables() []*schema.Table {
 	all := slices.DeleteFunc(s.history.Tables(), func(t *schema.Table) bool { return !s.isCaptured(t.Name) })
 	places := map[*schema.Table]int{}
 	for _, t := range all {
-		places[t] = s.Tables.Include.Place(t.Name.String())
+		places[t] = s.options.Tables.Include.Place(t.Name.String())
 	}
 	slices.SortStableFunc(all, func(a, b *schema.Table) int { return cmp.Compare(places[a], places[b]) })
 	return all

@@ -30,12 +30,12 @@ func (s *source) reportFindings(ctx context.Context) error {
 		if s.db.IsClosed() {
 			return err
 		}
-		s.warn("binlog retention", judgeRDSRetention(row.Int(0), err == nil))
+		s.status.warn("binlog retention", judgeRDSRetention(row.Int(0), err == nil))
 	} else {
-		s.warn("binlog retention", variables.judgeRetention())
+		s.status.warn("binlog retention", variables.judgeRetention())
 	}
 	if variables["read_only"] != "OFF" && variables.first("log_replica_updates", "log_slave_updates") == "OFF" {
-		s.warn("replica", "the binlog lacks replicated changes: start the server with --log-slave-updates")
+		s.status.warn("replica", "the binlog lacks replicated changes: start the server with --log-slave-updates")
 	}
 	if variables["innodb_native_foreign_keys"] == "OFF" { // since MySQL 9.6, cascades are logged
 		return nil
@@ -43,7 +43,7 @@ func (s *source) reportFindings(ctx context.Context) error {
 	return s.reportCascades(ctx)
 }
 
-func (s *source) warn(detail, problem string) {
+func (s *reporter) warn(detail, problem string) {
 	if problem != "" {
 		s.task.Log.Warn("the database needs attention", "problem", problem)
 		s.task.Report(detail, problem)
@@ -71,7 +71,7 @@ func (s *source) reportCascades(ctx context.Context) error {
 	var found []string
 	for _, row := range rows {
 		name := schema.Name{Database: row.Text(0), Table: row.Text(1)}
-		if !s.isCaptured(name) {
+		if !s.tables.isCaptured(name) {
 			continue
 		}
 		created, err := s.db.QueryRow(ctx, "SHOW CREATE TABLE "+quoteTable(name))
@@ -82,8 +82,8 @@ func (s *source) reportCascades(ctx context.Context) error {
 			found = append(found, name.String())
 		}
 	}
-	s.found[cascadesDetail] = nil
-	s.reportFinding(cascadesDetail, found, cascadesRemedy)
+	s.status.found[cascadesDetail] = nil
+	s.status.reportFinding(cascadesDetail, found, cascadesRemedy)
 	return err
 }
 
@@ -95,7 +95,7 @@ var cascadePattern = sync.OnceValue(func() *regexp.Regexp {
 })
 
 // reportFinding adds subjects to a detail of the status, and logs each once.
-func (s *source) reportFinding(detail string, subjects []string, remedy string) {
+func (s *reporter) reportFinding(detail string, subjects []string, remedy string) {
 	subjects = slices.DeleteFunc(subjects, func(subject string) bool {
 		return slices.Contains(s.found[detail], subject)
 	})
@@ -108,11 +108,11 @@ func (s *source) reportFinding(detail string, subjects []string, remedy string) 
 
 // noteCascades reports a table to which DDL gives a foreign key that changes its rows.
 func (s *source) noteCascades(statement *schema.Statement) {
-	_, areUnlogged := s.found[cascadesDetail]
+	_, areUnlogged := s.status.found[cascadesDetail]
 	if !areUnlogged || statement.Kind != schema.KindTable || !hasCascade(statement.Text) {
 		return
 	}
-	if i := slices.IndexFunc(statement.Tables, s.isCaptured); i >= 0 {
-		s.reportFinding(cascadesDetail, []string{statement.Tables[i].String()}, cascadesRemedy)
+	if i := slices.IndexFunc(statement.Tables, s.tables.isCaptured); i >= 0 {
+		s.status.reportFinding(cascadesDetail, []string{statement.Tables[i].String()}, cascadesRemedy)
 	}
 }

@@ -179,8 +179,8 @@ func (r *rig) drain() []connect.Record {
 	end.Pos, _ = strconv.ParseInt(last[1], 10, 64)
 	for {
 		r.must(r.poll())
-		s := source{at: r.position()}
-		if !s.at.Before(end) && !s.needsSnapshot() && (len(s.at.Requests.Incremental) == 0 || s.at.Requests.IsPaused) {
+		at := r.position()
+		if !at.Before(end) && !at.needsSnapshot() && (len(at.Requests.Incremental) == 0 || at.Requests.IsPaused) {
 			return r.takeRecords()
 		}
 	}

@@ -146,22 +146,22 @@ func (all *guards) offsets(prefix string) (offsets []connect.Offset) {
 }
 
 // protect returns a definition with the names for its masks, and renews its guard unless it fails.
-func (s *source) protect(t *schema.Table) (*schema.Table, error) {
+func (s *definitions) protect(t *schema.Table) (*schema.Table, error) {
 	if t.Unknown != "" || len(t.Columns) == 0 {
 		return t, nil
 	}
 	g := s.guards.of(t.Name)
 	t = g.restoreNames(t)
-	if err := g.check(t, s.Protected, s.Columns); err != nil {
+	if err := g.check(t, s.options.Protected, s.options.Columns); err != nil {
 		return nil, err
 	}
-	s.guards.set(t.Name, newGuard(t, s.Protected))
+	s.guards.set(t.Name, newGuard(t, s.options.Protected))
 	return t, nil
 }
 
 // protectStored does that for the history's definition, and reports whether it is known and safe.
 // An unsafe table fails the task only at its first row.
-func (s *source) protectStored(name schema.Name) bool {
+func (s *definitions) protectStored(name schema.Name) bool {
 	t := s.history.Table(name)
 	if t == nil || t.Unknown != "" {
 		return false
@@ -173,14 +173,14 @@ func (s *source) protectStored(name schema.Name) bool {
 	return err == nil
 }
 
-func (s *source) protectAll() {
+func (s *definitions) protectAll() {
 	for _, t := range s.history.Tables() {
 		s.protectStored(t.Name)
 	}
 }
 
 // applyGuarded follows DDL in the history and in the guards.
-func (s *source) applyGuarded(statement *schema.Statement) []schema.Change {
+func (s *definitions) applyGuarded(statement *schema.Statement) []schema.Change {
 	wasSafe := map[schema.Name]bool{}
 	for _, name := range statement.Tables {
 		wasSafe[name] = s.protectStored(name)
@@ -192,7 +192,7 @@ func (s *source) applyGuarded(statement *schema.Statement) []schema.Change {
 		case c.Type != "ALTER":
 		case wasSafe[c.Name] && c.Table.Unknown == "" && (!isRenamed || s.isShadow(c.Previous)):
 			// The log has shown what became of each column.
-			s.guards.set(c.Name, newGuard(s.guards.of(c.Name).restoreNames(c.Table), s.Protected))
+			s.guards.set(c.Name, newGuard(s.guards.of(c.Name).restoreNames(c.Table), s.options.Protected))
 		case isRenamed && !wasSafe[c.Previous] && s.guards.of(c.Previous).Protected != nil:
 			s.guards.set(c.Name, s.guards.of(c.Previous))
 		}
@@ -204,9 +204,9 @@ func (s *source) applyGuarded(statement *schema.Statement) []schema.Change {
 }
 
 // renamedColumns returns the columns of a table that only a former name protects.
-func (s *source) renamedColumns(table schema.Name) (names []string) {
+func (s *definitions) renamedColumns(table schema.Name) (names []string) {
 	for _, p := range s.guards.of(table).Protected {
-		if name := table.String() + "." + p.Column; !s.Protected.Match(name) {
+		if name := table.String() + "." + p.Column; !s.options.Protected.Match(name) {
 			names = append(names, name)
 		}
 	}

@@ -52,7 +52,7 @@ func isRequestFault(err error) bool {
 	return is || (mysql.Code(err) != 0 && !connect.IsUnavailable(err))
 }
 
-func (s *source) noteRow(t *table, before, after []core.Cell) {
+func (s *snapshots) noteRow(t *table, before, after []core.Cell) {
 	isSame := func(a, b *core.Column) bool { return a.Name == b.Name }
 	switch w := &s.window; {
 	case w.chunk == nil || w.name != t.definition.Name || w.chunk.Len() == 0:
@@ -64,13 +64,13 @@ func (s *source) noteRow(t *table, before, after []core.Cell) {
 }
 
 // stepIncremental writes a chunk if one is due.
-func (s *source) stepIncremental(ctx context.Context) error {
+func (s *snapshots) stepIncremental(ctx context.Context) error {
 	q, w := &s.at.Requests, &s.window
 	if len(q.Incremental) == 0 || q.IsPaused {
 		s.closeView()
 		return nil
 	}
-	if s.needsSnapshot() || time.Now().Before(w.retryAt) {
+	if s.at.needsSnapshot() || time.Now().Before(w.retryAt) {
 		return nil
 	}
 	first, c := q.Incremental[0], &chunk{}
@@ -90,7 +90,7 @@ func (s *source) stepIncremental(ctx context.Context) error {
 		s.reportIncremental("waits for a lock")
 		return nil
 	case fault != nil:
-		s.rejectSignal(first.Signal, fmt.Sprintf("%s: %s", first.Table,
+		s.status.rejectSignal(first.Signal, fmt.Sprintf("%s: %s", first.Table,
 			strings.TrimPrefix(fault.Error(), first.Table.String()+" ")))
 		s.endIncremental()
 	default:
@@ -99,9 +99,9 @@ func (s *source) stepIncremental(ctx context.Context) error {
 	return s.flush(ctx)
 }
 
-func (s *source) addChunk(c *chunk) {
+func (s *snapshots) addChunk(c *chunk) {
 	q, w := &s.at.Requests, &s.window
-	w.rows += s.AddChunk(&c.Chunk, s.snapshotSource(c.table, "incremental"))
+	w.rows += s.events.AddChunk(&c.Chunk, s.snapshotSource(c.table, "incremental"))
 	q.Border = &border{Key: c.order.key, Last: c.to}
 	q.End = c.end
 	s.reportIncremental(text.Plural(w.rows, "row"))
@@ -112,17 +112,17 @@ func (s *source) addChunk(c *chunk) {
 	}
 }
 
-func (s *source) endIncremental() {
+func (s *snapshots) endIncremental() {
 	s.at.Requests.EndFirst()
 	s.window = window{}
 	s.reportIncremental("")
 }
 
-func (s *source) reportIncremental(state string) {
+func (s *snapshots) reportIncremental(state string) {
 	s.at.Requests.Report(s.task, state, schema.Name.String)
 }
 
-func (s *source) readChunk(ctx context.Context, c *chunk, r core.Request[schema.Name]) (err error) {
+func (s *snapshots) readChunk(ctx context.Context, c *chunk, r core.Request[schema.Name]) (err error) {
 	if err := s.describeChunk(ctx, c, r); err != nil {
 		return err
 	}
@@ -138,7 +138,7 @@ func (s *source) readChunk(ctx context.Context, c *chunk, r core.Request[schema.
 	} else if err := c.findEnd(ctx, db, r.Filter); err != nil || c.end == nil {
 		return err
 	}
-	limit := min(cmp.Or(s.window.limit, s.ChunkSize()), s.ChunkSize())
+	limit := min(cmp.Or(s.window.limit, s.options.ChunkSize()), s.options.ChunkSize())
 	// The range is found without the filter, so that no query reads many rows.
 	within, args := c.between(c.end)
 	last := fmt.Sprintf("WHERE %s ORDER BY %s LIMIT %d, 1", within, c.order.list("", ", "), limit-1)
@@ -157,11 +157,11 @@ func (s *source) readChunk(ctx context.Context, c *chunk, r core.Request[schema.
 	return err
 }
 
-func (s *source) describeChunk(ctx context.Context, c *chunk, r core.Request[schema.Name]) (err error) {
-	if s.history.Table(r.Table) == nil || !s.isCaptured(r.Table) {
+func (s *snapshots) describeChunk(ctx context.Context, c *chunk, r core.Request[schema.Name]) (err error) {
+	if s.tables.history.Table(r.Table) == nil || !s.tables.isCaptured(r.Table) {
 		return requestFault{errors.New("it is not captured any more")}
 	}
-	c.table, err = s.snapshotTable(ctx, r.Table)
+	c.table, err = s.tables.snapshotTable(ctx, r.Table)
 	if err != nil {
 		return err
 	}
@@ -182,7 +182,7 @@ func (s *source) describeChunk(ctx context.Context, c *chunk, r core.Request[sch
 
 // beginChunk begins a transaction that sees all streamed changes. If MySQL cannot confirm that, it
 // returns a clause with which a query fails at a row whose commit is not visible yet.
-func (s *source) beginChunk(ctx context.Context) (locking string, err error) {
+func (s *snapshots) beginChunk(ctx context.Context) (locking string, err error) {
 	if s.view == nil {
 		if err := s.connectView(ctx); err != nil {
 			return "", err

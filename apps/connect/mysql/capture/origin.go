@@ -30,7 +30,7 @@ func sourceSchema(flavor string) *connect.Schema {
 }
 
 func (s *source) newSource(fields []any) *connect.Struct {
-	source := s.NewStruct(s.sourceSchema)
+	source := s.events.NewStruct(s.tables.sourceSchema)
 	copy(source.Values, fields)
 	return source
 }
@@ -47,7 +47,7 @@ func (s *source) sourceAt(e *binlog.Event, t *table) []any {
 	}
 	if !at.Equal(x.sourceTime) {
 		x.sourceTime = at
-		s.FillSource(fields, nil, at)
+		s.events.FillSource(fields, nil, at)
 		fields[sourceServer] = int64(x.group.ServerID)
 		fields[sourceFile] = x.group.Start.File
 		if x.gtid != "" {
@@ -67,14 +67,14 @@ func (s *source) sourceAt(e *binlog.Event, t *table) []any {
 }
 
 // snapshotSource returns the field "source" for rows that are read at the position.
-func (s *source) snapshotSource(t *table, mark string) *connect.Struct {
+func (s *snapshots) snapshotSource(t *table, mark string) *connect.Struct {
 	fields := make([]any, sourceFields)
-	s.FillSource(fields, t.boxedDatabase, time.Now().Truncate(time.Second))
+	s.events.FillSource(fields, t.boxedDatabase, time.Now().Truncate(time.Second))
 	fields[core.SourceSnapshot] = mark
 	fields[sourceTable] = t.boxedName
 	fields[sourceServer] = int64(0)
 	fields[sourceFile] = s.at.File
 	fields[sourcePos] = s.at.Pos
 	fields[sourceRow] = int32(0)
-	return &connect.Struct{Schema: s.sourceSchema, Values: fields}
+	return &connect.Struct{Schema: s.tables.sourceSchema, Values: fields}
 }

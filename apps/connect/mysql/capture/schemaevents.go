@@ -39,16 +39,17 @@ func (s *source) addSchemaEvent(c schema.Change, ddl string, sourceValues []any)
 	source := s.newSource(sourceValues)
 	source.Values[core.SourceDatabase] = database
 	if c.Name.Table != "" {
-		if s.Bool(onlyCapturedDDL) && !s.isCaptured(c.Name) {
+		if s.options.Bool(onlyCapturedDDL) && !s.tables.isCaptured(c.Name) {
 			return
 		}
 		source.Values[sourceTable] = c.Name.Table
-		changes = append(changes, c.Struct(f.change, s.Bool("include.schema.comments")))
+		changes = append(changes, c.Struct(f.change, s.options.Bool("include.schema.comments")))
 	}
-	s.Records = append(s.Records, connect.Record{Topic: s.Prefix, Partition: new(int32), Headers: s.Headers(),
-		Key:   core.StructData(f.key, database),
-		Value: core.StructData(f.value, source, time.Now().UnixMilli(), database, nil, ddl, changes)})
-	s.Bytes += 4096 + 10*len(ddl)
+	s.events.Records = append(s.events.Records,
+		connect.Record{Topic: s.options.Prefix, Partition: new(int32), Headers: s.events.Headers(),
+			Key:   core.StructData(f.key, database),
+			Value: core.StructData(f.value, source, time.Now().UnixMilli(), database, nil, ddl, changes)})
+	s.events.Bytes += 4096 + 10*len(ddl)
 }
 
 func ofDatabase(name string) schema.Change { return schema.Change{Name: schema.Name{Database: name}} }
@@ -57,7 +58,7 @@ func ofDatabase(name string) schema.Change { return schema.Change{Name: schema.N
 func (s *source) addSchemaEvents(statement *schema.Statement, changes []schema.Change, source []any) {
 	switch ddl := withoutLeadingComments(statement.Text); {
 	case s.schemaEvents == nil:
-	case statement.Kind == schema.KindDatabase && s.follows(statement.Database):
+	case statement.Kind == schema.KindDatabase && s.options.follows(statement.Database):
 		s.addSchemaEvent(ofDatabase(statement.Database), ddl, source)
 	case statement.Kind == schema.KindTable:
 		for _, c := range changes {
@@ -102,10 +103,10 @@ func (s *source) addFirstSchemaEvents(ctx context.Context) error {
 		return nil
 	}
 	row, err := s.db.QueryRow(ctx, "SELECT @@character_set_server, @@collation_server")
-	source := s.snapshotSource(&table{}, "true").Values
+	source := s.snapshots.snapshotSource(&table{}, "true").Values
 	s.addSchemaEvent(ofDatabase(""), "SET character_set_server="+row.Text(0)+", collation_server="+row.Text(1), source)
-	tables := slices.DeleteFunc(s.history.Tables(), func(t *schema.Table) bool {
-		return t.Unknown != "" || t.IsSequence || (s.Bool(onlyCapturedDDL) && !s.isCaptured(t.Name))
+	tables := slices.DeleteFunc(s.tables.history.Tables(), func(t *schema.Table) bool {
+		return t.Unknown != "" || t.IsSequence || (s.options.Bool(onlyCapturedDDL) && !s.tables.isCaptured(t.Name))
 	})
 	for _, t := range tables {
 		drop := "DROP TABLE IF EXISTS " + mysql.Quote(t.Name.Database, t.Name.Table)
@@ -119,8 +120,8 @@ func (s *source) addFirstSchemaEvents(ctx context.Context) error {
 			err = s.addCreateTable(ctx, t, source)
 		}
 	}
-	if !s.needsSnapshot() {
-		last := s.Records[len(s.Records)-1].Value.Value.(*connect.Struct)
+	if !s.at.needsSnapshot() {
+		last := s.events.Records[len(s.events.Records)-1].Value.Value.(*connect.Struct)
 		last.Values[0].(*connect.Struct).Values[core.SourceSnapshot] = "last"
 	}
 	return err
@@ -143,7 +144,7 @@ func (s *source) addCreateTable(ctx context.Context, t *schema.Table, source []a
 	if s.db.IsClosed() {
 		return err
 	}
-	withoutSecrets := s.dialect.Parse(&replication.QueryEvent{Query: []byte(row.Text(1))}).Text
+	withoutSecrets := s.tables.dialect.Parse(&replication.QueryEvent{Query: []byte(row.Text(1))}).Text
 	s.addSchemaEvent(schema.Change{Type: "CREATE", Name: t.Name, Table: t}, withoutSecrets, source)
 	return nil
 }

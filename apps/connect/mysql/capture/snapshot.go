@@ -9,11 +9,31 @@ import (
 
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/mysql"
+	"github.com/troupe-broker/troupe/apps/connect/mysql/binlog"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/values"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
+
+// snapshots reads the rows of tables, whole or in chunks.
+type snapshots struct {
+	options *options
+	task    *connect.SourceTask
+	db      *mysql.Conn
+	events  *core.Events
+	at      *position
+	tables  *definitions
+	status  *reporter
+	// catchUp streams the changes before a place, and flush ends the batch.
+	catchUp func(context.Context, binlog.Place) error
+	flush   func(context.Context) error
+
+	window window
+	// view is nil unless a snapshot is being read.
+	view *view
+}
 
 // snapshotState has what snapshots have still to read, a stored format.
 type snapshotState struct {
@@ -29,7 +49,7 @@ func (n *snapshotState) index(name schema.Name) int {
 }
 
 // planSnapshot adds tables to read.
-func (s *source) planSnapshot(names []schema.Name) {
+func (s *snapshots) planSnapshot(names []schema.Name) {
 	n := &s.at.Snapshot
 	for _, name := range names {
 		if len(n.Tables) == 0 {
@@ -41,12 +61,10 @@ func (s *source) planSnapshot(names []schema.Name) {
 	}
 }
 
-func (s *source) needsSnapshot() bool {
-	return len(s.at.Snapshot.Tables)+len(s.at.Requests.Blocking) > 0
-}
+func (p *position) needsSnapshot() bool { return len(p.Snapshot.Tables)+len(p.Requests.Blocking) > 0 }
 
 // unread returns the tables of the snapshot, and then those of blocking requests.
-func (s *source) unread() (names []schema.Name) {
+func (s *snapshots) unread() (names []schema.Name) {
 	for _, t := range s.at.Snapshot.Tables {
 		names = append(names, schema.Name{Database: t[0], Table: t[1]})
 	}
@@ -57,14 +75,14 @@ func (s *source) unread() (names []schema.Name) {
 }
 
 // readSnapshots reads all unread tables, in as few views as possible.
-func (s *source) readSnapshots(ctx context.Context) (err error) {
+func (s *snapshots) readSnapshots(ctx context.Context) (err error) {
 	s.closeView()
 	defer s.closeView()
-	progress := &core.Progress{KeepsFirstMark: s.behavior.keepsFirstMark}
-	for err == nil && s.needsSnapshot() {
+	progress := &core.Progress{KeepsFirstMark: s.options.behavior.keepsFirstMark}
+	for err == nil && s.at.needsSnapshot() {
 		name := s.unread()[0]
 		switch {
-		case s.history.Table(name) == nil || !s.isCaptured(name):
+		case s.tables.history.Table(name) == nil || !s.tables.isCaptured(name):
 			err = s.endTable(name, nil)
 		case s.view.shows(name):
 			err = s.endTable(name, s.readTable(ctx, name, progress))
@@ -89,7 +107,7 @@ func (s *source) readSnapshots(ctx context.Context) (err error) {
 }
 
 // releaseLast lets the batch with the latest row be flushed: that row gets no further mark.
-func (s *source) releaseLast(p *core.Progress) {
+func (s *snapshots) releaseLast(p *core.Progress) {
 	if s.at.Snapshot.Border == nil {
 		p.MarkTableEnd()
 	}
@@ -97,11 +115,11 @@ func (s *source) releaseLast(p *core.Progress) {
 }
 
 // endTable takes the result of reading the first unread table. A faulty signal fails no task.
-func (s *source) endTable(name schema.Name, err error) error {
+func (s *snapshots) endTable(name schema.Name, err error) error {
 	n, q := &s.at.Snapshot, &s.at.Requests
 	switch {
 	case len(n.Tables) == 0 && isRequestFault(err):
-		s.rejectSignal(q.Blocking[0].Signal, fmt.Sprintf("%s: %v", name, err))
+		s.status.rejectSignal(q.Blocking[0].Signal, fmt.Sprintf("%s: %v", name, err))
 		s.closeView()
 	case mysql.IsDenied(err):
 		return fmt.Errorf("%s cannot be read: %w; grant SELECT on it, or leave it out", name, err)
@@ -122,10 +140,10 @@ func (s *source) endTable(name schema.Name, err error) error {
 
 // noteTableChange follows DDL. A name without a table leaves the list when its turn has come, since
 // an online schema change gives it to another table.
-func (s *source) noteTableChange(from, to schema.Name) {
+func (s *snapshots) noteTableChange(from, to schema.Name) {
 	s.view.noteChange(from)
 	s.view.noteChange(to)
-	if s.at.Snapshot.index(from) >= 0 && to != (schema.Name{}) && s.isCaptured(to) {
+	if s.at.Snapshot.index(from) >= 0 && to != (schema.Name{}) && s.tables.isCaptured(to) {
 		s.planSnapshot([]schema.Name{to})
 	}
 	if s.window.name == from || s.window.name == to {
@@ -135,25 +153,25 @@ func (s *source) noteTableChange(from, to schema.Name) {
 
 // leavesToSnapshot reports whether a table's changes can be passed over: their definition is
 // unknown, and the snapshot has still to read all its rows.
-func (s *source) leavesToSnapshot(name schema.Name) bool {
+func (s *snapshots) leavesToSnapshot(name schema.Name) bool {
 	at := s.at.Snapshot.index(name)
-	if at < 0 || (at == 0 && s.at.Snapshot.Border != nil) || s.Overrides[name.String()] != "" {
+	if at < 0 || (at == 0 && s.at.Snapshot.Border != nil) || s.options.Overrides[name.String()] != "" {
 		return false
 	}
 	s.view.noteChange(name)
-	t := s.history.Table(name)
+	t := s.tables.history.Table(name)
 	return t != nil && t.Unknown != ""
 }
 
 // keepRead returns the images of a change that belong to rows that have been read. The snapshot has
 // the others. It will not have an unread row that loses its key, such as an outbox's event that is
 // deleted at once. That row is passing: it must be written as an insert before the change.
-func (s *source) keepRead(ctx context.Context, t *table, before, after []core.Cell,
+func (s *snapshots) keepRead(ctx context.Context, t *table, before, after []core.Cell,
 ) (_, _ []core.Cell, isPassing bool, err error) {
 	name, n := t.definition.Name, &s.at.Snapshot
 	s.view.noteChange(name)
 	at := n.index(name)
-	if at < 0 || s.Overrides[name.String()] != "" {
+	if at < 0 || s.options.Overrides[name.String()] != "" {
 		return before, after, false, nil
 	}
 	var isRead [2]bool
@@ -172,7 +190,7 @@ func (s *source) keepRead(ctx context.Context, t *table, before, after []core.Ce
 
 // findRead reports for both images whether they lie before the border. Without an order, only new
 // rows are known to be unread. The border's checksum shows if one that was read has changed.
-func (s *source) findRead(ctx context.Context, t *table, before, after []core.Cell) (isRead [2]bool, err error) {
+func (s *snapshots) findRead(ctx context.Context, t *table, before, after []core.Cell) (isRead [2]bool, err error) {
 	b := s.at.Snapshot.Border
 	o := b.orderIn(t.definition)
 	if o == nil {
@@ -202,17 +220,17 @@ func (s *source) findRead(ctx context.Context, t *table, before, after []core.Ce
 }
 
 // repeatTable has the partly read table read from its beginning.
-func (s *source) repeatTable(name schema.Name, cause string) {
+func (s *snapshots) repeatTable(name schema.Name, cause string) {
 	s.at.Snapshot.Border = &border{Repeats: true}
 	s.warnRepeated(name, cause)
 }
 
-func (s *source) warnRepeated(name schema.Name, cause string) {
-	s.reportFinding("repeated rows", []string{fmt.Sprintf("%s (%s)", name, cause)},
+func (s *snapshots) warnRepeated(name schema.Name, cause string) {
+	s.status.reportFinding("repeated rows", []string{fmt.Sprintf("%s (%s)", name, cause)},
 		": some rows or changes can be in the topic twice")
 }
 
-func (s *source) reportSnapshot(name schema.Name, progress *core.Progress) {
+func (s *snapshots) reportSnapshot(name schema.Name, progress *core.Progress) {
 	left := len(s.at.Snapshot.Tables) + len(s.at.Requests.Blocking)
 	s.task.Report("snapshot", fmt.Sprintf("%s, %s left, %s so far", text.Escape(name.String()),
 		text.Plural(left, "table"), text.Plural(progress.Rows, "row")))

@@ -25,7 +25,7 @@ const lockedReadMax = 2 * time.Second
 
 // readTable reads the first unread table from its border on. It returns errStale if another view
 // must continue.
-func (s *source) readTable(ctx context.Context, name schema.Name, progress *core.Progress) error {
+func (s *snapshots) readTable(ctx context.Context, name schema.Name, progress *core.Progress) error {
 	s.reportSnapshot(name, progress)
 	if err := s.pin(ctx, name); err != nil {
 		return err
@@ -37,7 +37,7 @@ func (s *source) readTable(ctx context.Context, name schema.Name, progress *core
 	reading, stop := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	if !s.view.isLocked {
-		watcher.Go(func() { stop(s.awaitWaiter(reading, name)) })
+		watcher.Go(func() { stop(s.options.awaitWaiter(reading, name)) })
 	}
 	rows, err := s.view.Stream(reading, n.query, n.args...)
 	// Without a key, each writer would make it begin again.
@@ -73,7 +73,7 @@ func touchQuery(name schema.Name) string { return "SELECT 1 FROM " + quoteTable(
 
 // pin takes a table's metadata lock, and makes sure that no DDL has changed it since the view
 // began. The server only notices DDL that has rebuilt the table.
-func (s *source) pin(ctx context.Context, name schema.Name) error {
+func (s *snapshots) pin(ctx context.Context, name schema.Name) error {
 	v := s.view
 	if hasVersions, err := s.hasVersions(ctx, name); err != nil || (!hasVersions && v.only != name) {
 		return cmp.Or(err, errStale)
@@ -83,7 +83,7 @@ func (s *source) pin(ctx context.Context, name schema.Name) error {
 	if err != nil {
 		return err
 	}
-	altered, err := s.findAltered(ctx, cmp.Or(v.scanned, s.at.Place), s.unread())
+	altered, err := s.tables.findAltered(ctx, cmp.Or(v.scanned, s.at.Place), s.unread())
 	v.scanned = end
 	for _, other := range altered {
 		v.noteChange(other)
@@ -116,7 +116,7 @@ func (o *options) awaitWaiter(ctx context.Context, name schema.Name) error {
 
 // snapshotTable describes a table for the rows of a query. If its definition is unknown, the caller
 // must make sure that the catalog's holds at the position.
-func (s *source) snapshotTable(ctx context.Context, name schema.Name) (*table, error) {
+func (s *definitions) snapshotTable(ctx context.Context, name schema.Name) (*table, error) {
 	definition := s.history.Table(name)
 	if definition.Unknown != "" {
 		current, err := s.dialect.ReadTable(schema.On(ctx, s.db), name)
@@ -142,13 +142,13 @@ type scan struct {
 	args  []any
 }
 
-func (s *source) planScan(ctx context.Context, name schema.Name) (*scan, error) {
-	t, err := s.snapshotTable(ctx, name)
+func (s *snapshots) planScan(ctx context.Context, name schema.Name) (*scan, error) {
+	t, err := s.tables.snapshotTable(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	s.history.Put(t.definition)
-	n, own := &scan{table: t, order: &order{}}, s.Overrides[name.String()]
+	s.tables.history.Put(t.definition)
+	n, own := &scan{table: t, order: &order{}}, s.options.Overrides[name.String()]
 	if len(s.at.Snapshot.Tables) == 0 {
 		own = cmp.Or(s.at.Requests.Blocking[0].Filter, own)
 	}
@@ -246,7 +246,7 @@ func checkSyntax(ctx context.Context, db *mysql.Conn, query string) error {
 }
 
 // addScanned appends the events of a scan, and keeps the border up with each batch.
-func (s *source) addScanned(ctx context.Context, n *scan, rows *mysql.Rows, progress *core.Progress) error {
+func (s *snapshots) addScanned(ctx context.Context, n *scan, rows *mysql.Rows, progress *core.Progress) error {
 	t, name, at := n.table, n.table.definition.Name, border{Key: n.order.key, Repeats: n.from.Repeats}
 	for at.Rows < n.from.Rows && rows.Next() {
 		at.count(rows.Cells)
@@ -268,7 +268,7 @@ func (s *source) addScanned(ctx context.Context, n *scan, rows *mysql.Rows, prog
 		if isFirst {
 			progress.MarkTableEnd()
 		}
-		if s.IsFull() {
+		if s.events.IsFull() {
 			if err := setBorder(); err != nil {
 				return err
 			}
@@ -280,8 +280,8 @@ func (s *source) addScanned(ctx context.Context, n *scan, rows *mysql.Rows, prog
 		if at.Key == nil {
 			at.count(rows.Cells)
 		}
-		s.CopyRow(row, rows.Cells)
-		progress.NoteRow(s.Add(t.Table, cdc.Read, nil, row, source), isFirst)
+		s.events.CopyRow(row, rows.Cells)
+		progress.NoteRow(s.events.Add(t.Table, cdc.Read, nil, row, source), isFirst)
 	}
 	return cmp.Or(setBorder(), rows.Err())
 }

@@ -18,19 +18,20 @@ import (
 
 // source has one goroutine that makes the batches, and one that watches the server.
 type source struct {
-	*options
-	*core.Events
-	*core.Feed
-	task *connect.SourceTask
-	db   *mysql.Conn
-	log  *serverLog
+	options *options
+	events  *core.Events
+	feed    *core.Feed
+	task    *connect.SourceTask
+	db      *mysql.Conn
+	log     *serverLog
+
+	tables    *definitions
+	snapshots *snapshots
+	status    *reporter
 
 	// at is the position after the records so far. Its GTIDs are brought up to gtids by a flush.
 	at    position
 	gtids binlog.GTIDs
-	// history has the definitions at that position, and dialect reads the server's DDL.
-	history *schema.History
-	dialect *schema.Server
 	// programs is nil until DML is logged as a statement, and again after DDL.
 	programs *schema.Programs
 	// isScopeStored is set after the task's first batch.
@@ -45,18 +46,12 @@ type source struct {
 	prepared    prepared
 	// mapped has the tables of the table maps so far, by their IDs.
 	mapped map[uint64]*mappedTable
-	window window
-	// view is nil unless a snapshot is being read.
-	view *view
 
-	sourceSchema *connect.Schema
 	// lastRow is source.row of the latest change. Debezium repeats it for statements.
 	lastRow int32
 	// boundaries and schemaEvents are nil unless their settings are on.
 	boundaries   *core.Boundaries
 	schemaEvents *schemaEvents
-	found        core.Findings
-	guards       *guards
 }
 
 func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
@@ -69,27 +64,33 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 		return nil, err
 	}
 	flavor := cmp.Or(o.behavior.flavor, flavorName(db.Version.IsMariaDB))
-	s := &source{options: o, Events: core.NewEvents(o.Options, flavor), Feed: core.NewFeed(ctx), task: t, db: db,
-		mapped: map[uint64]*mappedTable{}, sourceSchema: sourceSchema(flavor), boundaries: o.NewBoundaries(),
-		found: core.Findings{}, transaction: transaction{rows: map[string]int64{}}}
-	s.schemaEvents = o.newSchemaEvents(flavor, s.sourceSchema)
-	s.Spawn(func() error { return o.watch(s.Life, t) })
-	switch err := s.start(s.Life); {
+	s := &source{options: o, events: core.NewEvents(o.Options, flavor), feed: core.NewFeed(ctx), task: t, db: db,
+		mapped: map[uint64]*mappedTable{}, boundaries: o.NewBoundaries(),
+		transaction: transaction{rows: map[string]int64{}}}
+	s.status = &reporter{task: t, at: &s.at, found: core.Findings{}}
+	s.tables = &definitions{options: o, task: t, db: db, status: s.status, sourceSchema: sourceSchema(flavor)}
+	s.snapshots = &snapshots{options: o, task: t, db: db, events: s.events, at: &s.at, tables: s.tables,
+		status: s.status, catchUp: s.catchUp, flush: s.flush}
+	s.schemaEvents = o.newSchemaEvents(flavor, s.tables.sourceSchema)
+	s.feed.Spawn(func() error { return o.watch(s.feed.Life, t) })
+	switch err := s.start(s.feed.Life); {
 	case err == io.EOF:
-		s.End(err)
+		s.feed.End(err)
 	case err != nil:
-		err = cmp.Or(context.Cause(s.Life), s.withRemedy(err))
+		err = cmp.Or(context.Cause(s.feed.Life), s.withRemedy(err))
 		return nil, errors.Join(err, s.Close())
 	default:
-		s.Spawn(func() error { return s.withRemedy(s.run(s.Life)) })
+		s.feed.Spawn(func() error { return s.withRemedy(s.run(s.feed.Life)) })
 	}
 	return s, nil
 }
 
+func (s *source) Poll(ctx context.Context) (connect.Batch, error) { return s.feed.Poll(ctx) }
+
 func (s *source) Close() error {
-	s.Stop()
+	s.feed.Stop()
 	s.closeReader()
-	s.closeView()
+	s.snapshots.closeView()
 	s.db.Close()
 	return nil
 }
@@ -104,7 +105,7 @@ func (s *source) closeReader() {
 // run alternates between snapshots and the stream.
 func (s *source) run(ctx context.Context) error {
 	err := s.flush(ctx)
-	if err == nil && s.hasMode("always") && !s.needsSnapshot() {
+	if err == nil && s.options.hasMode("always") && !s.at.needsSnapshot() {
 		err = s.planAgain(ctx)
 	}
 	for {
@@ -114,9 +115,9 @@ func (s *source) run(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-		case s.needsSnapshot():
-			err = s.readSnapshots(ctx)
-		case s.hasMode("initial_only"):
+		case s.at.needsSnapshot():
+			err = s.snapshots.readSnapshots(ctx)
+		case s.options.hasMode("initial_only"):
 			return cmp.Or(s.flush(ctx), io.EOF)
 		default:
 			err = s.follow(ctx)
@@ -125,22 +126,24 @@ func (s *source) run(ctx context.Context) error {
 }
 
 // flush hands the records so far to Poll, with the position and the definitions after them.
-func (s *source) flush(ctx context.Context) error { return s.Send(ctx, s.Events, s.offsets(), nil) }
+func (s *source) flush(ctx context.Context) error {
+	return s.feed.Send(ctx, s.events, s.offsets(), nil)
+}
 
 func (s *source) offsets() []connect.Offset {
 	if s.at.GTIDs != "" {
 		s.at.GTIDs = s.gtids.String()
 	}
-	all := append(s.history.Offsets(), s.guards.offsets(s.Prefix)...)
+	all := append(s.tables.history.Offsets(), s.tables.guards.offsets(s.options.Prefix)...)
 	if len(all) > 0 || !s.isScopeStored {
-		stored := scope{binlog.Place{File: s.at.File, Pos: s.at.Pos}, s.at.Server, s.lists()}
-		all = append(all, connect.Offset{Partition: s.scopePartition(), Position: toFields(stored)})
-		s.reportTables()
+		stored := scope{binlog.Place{File: s.at.File, Pos: s.at.Pos}, s.at.Server, s.options.lists()}
+		all = append(all, connect.Offset{Partition: s.options.scopePartition(), Position: toFields(stored)})
+		s.tables.reportTables()
 	}
 	s.isScopeStored = true
 	s.flushed = s.at.Place
 	s.flushedAt = time.Now()
-	return append(all, connect.Offset{Partition: s.partition(), Position: s.at.fields()})
+	return append(all, connect.Offset{Partition: s.options.partition(), Position: s.at.fields()})
 }
 
 // withRemedy adds to an error how an operator gets past it.
@@ -150,7 +153,7 @@ func (s *source) withRemedy(err error) error {
 		return fmt.Errorf("changes may be missing: %w; to read all tables again, without the deletes since then, "+
 			"run: troupe connect set %s snapshot.mode=when_needed", err, name)
 	case errors.Is(err, binlog.ErrSameID):
-		return fmt.Errorf("%w, %d: give each connector and replica its own database.server.id", err, s.readerID)
+		return fmt.Errorf("%w, %d: give each connector and replica its own database.server.id", err, s.options.readerID)
 	}
 	return err
 }

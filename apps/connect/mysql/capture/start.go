@@ -20,9 +20,9 @@ func (s *source) start(ctx context.Context) (err error) {
 	if err := s.readServer(ctx); err != nil {
 		return err
 	}
-	stored := s.task.Position(s.partition())
+	stored := s.task.Position(s.options.partition())
 	switch {
-	case stored == nil && s.hasMode("recovery", "schema_only_recovery"):
+	case stored == nil && s.options.hasMode("recovery", "schema_only_recovery"):
 		return connect.Invalid("snapshot.mode", "recovery needs an offset: choose initial or no_data")
 	case stored == nil, core.UnfinishedSnapshot(stored) == "initial":
 		err = s.startAnew(ctx)
@@ -33,24 +33,25 @@ func (s *source) start(ctx context.Context) (err error) {
 		return err
 	}
 	core.ReportNotes(s.task, "failed signals", s.at.Rejected, "")
-	s.reportStale()
-	s.reportIncremental("")
+	s.status.reportStale()
+	s.snapshots.reportIncremental("")
 	return s.reportFindings(ctx)
 }
 
 func (s *source) readServer(ctx context.Context) (err error) {
-	s.log, err = s.openLog(ctx, s.db)
+	s.log, err = s.options.openLog(ctx, s.db)
+	s.tables.log = s.log
 	if err == nil { // the session is idle while the stream runs
 		_, err = s.db.Exec(ctx, stayConnected)
 	}
 	if err == nil {
-		s.dialect, err = schema.ReadServer(schema.On(ctx, s.db))
+		s.tables.dialect, err = schema.ReadServer(schema.On(ctx, s.db))
 	}
 	if err == nil {
-		s.history, err = schema.NewHistory(s.dialect, s.Prefix, s.follows, s.task.Offsets)
+		s.tables.history, err = schema.NewHistory(s.tables.dialect, s.options.Prefix, s.options.follows, s.task.Offsets)
 	}
 	if err == nil {
-		s.guards, err = readGuards(s.Prefix, s.task.Offsets)
+		s.tables.guards, err = readGuards(s.options.Prefix, s.task.Offsets)
 	}
 	return err
 }
@@ -67,20 +68,20 @@ func (s *source) startAnew(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		if isComplete || s.hasMode("never") {
+		if isComplete || s.options.hasMode("never") {
 			break
 		}
 	}
 	s.gtids, err = binlog.ParseGTIDs(s.at.GTIDs, s.log.IsMariaDB)
-	if err != nil || s.hasMode("never") {
+	if err != nil || s.options.hasMode("never") {
 		return err
 	}
-	s.planTables(s.isSnapshotted)
+	s.snapshots.planTables(s.options.isSnapshotted)
 	return s.addFirstSchemaEvents(ctx)
 }
 
 func (s *source) moveToFirstPlace(ctx context.Context) error {
-	if !s.hasMode("never") {
+	if !s.options.hasMode("never") {
 		return s.log.moveToEnd(ctx, &s.at)
 	}
 	files, err := readFiles(ctx, s.db)
@@ -94,10 +95,10 @@ func (s *source) moveToFirstPlace(ctx context.Context) error {
 func (s *source) resume(ctx context.Context, stored connect.Fields) (err error) {
 	var known scope
 	s.at, err = parsePosition(stored)
-	if err := cmp.Or(err, fromFields(s.task.Position(s.scopePartition()), &known)); err != nil {
+	if err := cmp.Or(err, fromFields(s.task.Position(s.options.scopePartition()), &known)); err != nil {
 		return err
 	}
-	if s.hasMode("initial_only") && !s.needsSnapshot() {
+	if s.options.hasMode("initial_only") && !s.at.needsSnapshot() {
 		return io.EOF
 	}
 	// An operator has moved the offset, so the stored definitions are those of another place.
@@ -109,7 +110,7 @@ func (s *source) resume(ctx context.Context, stored connect.Fields) (err error) 
 	if err == nil {
 		_, err = s.loadDefinitions(ctx, isMoved)
 	}
-	s.at.Requests.Inherit(stored, s.signalTargets(), s.rejectSignal)
+	s.at.Requests.Inherit(stored, s.tables.signalTargets(), s.status.rejectSignal)
 	s.planAddedTables(known)
 	s.noteRemovedTables(known)
 	return err
@@ -118,15 +119,15 @@ func (s *source) resume(ctx context.Context, stored connect.Fields) (err error) 
 // planAddedTables reads the tables that earlier lists lacked, or reports them.
 func (s *source) planAddedTables(earlier scope) {
 	databases, tables := earlier.filter("database"), earlier.filter("table")
-	s.planTables(func(name schema.Name) bool {
+	s.snapshots.planTables(func(name schema.Name) bool {
 		wasListed := databases.Allows(name.Database) && tables.Allows(name.String())
-		if wasListed || s.IsSignalTable(name.Database, name.Table) || !s.isSnapshotted(name) {
+		if wasListed || s.options.IsSignalTable(name.Database, name.Table) || !s.options.isSnapshotted(name) {
 			return false
 		}
-		if !s.Bool("snapshot.added.tables") {
-			s.noteStale(name.String(), "added to the lists without a snapshot")
+		if !s.options.Bool("snapshot.added.tables") {
+			s.status.noteStale(name.String(), "added to the lists without a snapshot")
 		}
-		return s.Bool("snapshot.added.tables")
+		return s.options.Bool("snapshot.added.tables")
 	})
 }
 
@@ -137,22 +138,22 @@ func (s *source) noteRemovedTables(earlier scope) {
 	var removed []string
 	for _, o := range s.task.Offsets { // the history has forgotten the databases that were removed
 		name := schema.Name{Database: o.Partition.Text("database"), Table: o.Partition.Text("table")}
-		isStored := name.Table != "" && o.Position != nil && o.Partition.Text("server") == s.Prefix
+		isStored := name.Table != "" && o.Position != nil && o.Partition.Text("server") == s.options.Prefix
 		wasListed := earlier.Lists != nil && databases.Allows(name.Database) && tables.Allows(name.String())
-		isListed := s.databases.Allows(name.Database) && s.Tables.Allows(name.String())
-		if isStored && wasListed && !isListed && !s.captures(name) {
+		isListed := s.options.databases.Allows(name.Database) && s.options.Tables.Allows(name.String())
+		if isStored && wasListed && !isListed && !s.options.captures(name) {
 			removed = append(removed, name.String())
 		}
 	}
 	if removed != nil {
 		slices.Sort(removed)
-		s.noteStale(core.Abridge(removed, ""), "removed from the lists")
+		s.status.noteStale(core.Abridge(removed, ""), "removed from the lists")
 	}
 }
 
-func (s *source) planTables(isWanted func(schema.Name) bool) {
+func (s *snapshots) planTables(isWanted func(schema.Name) bool) {
 	var names []schema.Name
-	for _, t := range s.capturedTables() {
+	for _, t := range s.tables.capturedTables() {
 		if isWanted(t.Name) {
 			names = append(names, t.Name)
 		}
@@ -166,23 +167,23 @@ func (s *source) planAgain(ctx context.Context) error {
 	if err == nil {
 		err = s.catchUp(ctx, end)
 	}
-	s.planTables(s.isSnapshotted)
+	s.snapshots.planTables(s.options.isSnapshotted)
 	return err
 }
 
 // bridgeGap begins again if an error is a gap in the log, and snapshot.mode allows that.
 func (s *source) bridgeGap(ctx context.Context, err error) error {
 	cause := gapOf(err)
-	if cause == "" || !s.hasMode("when_needed", "always") {
+	if cause == "" || !s.options.hasMode("when_needed", "always") {
 		return err
 	}
 	s.task.Log.Warn("all tables are read again, and deletes since the offset are missing", "cause", string(cause))
 	s.task.Report("read again", text.Escape(string(cause)))
-	s.noteStale("all tables", "read again after a gap")
+	s.status.noteStale("all tables", "read again after a gap")
 	s.closeReader()
-	s.closeView()
+	s.snapshots.closeView()
 	s.prepared = prepared{}
-	s.window = window{}
+	s.snapshots.window = window{}
 	clear(s.mapped)
 	return s.startAnew(ctx)
 }

@@ -28,7 +28,7 @@ func (s *source) applyStatement(ctx context.Context, e *binlog.Event) error {
 	if verb != "" {
 		return nil
 	}
-	switch statement := s.dialect.Parse(&q); {
+	switch statement := s.tables.dialect.Parse(&q); {
 	case statement.Kind == schema.KindDML:
 		return s.refuseDML(ctx, statement)
 	case x.isResumed: // DDL comes before the rows of its transaction
@@ -45,43 +45,45 @@ func (s *source) applyTruncate(e *binlog.Event, names []schema.Name) error {
 	if len(names) == 0 {
 		return &undecodable{cause: errors.New("the table of a TRUNCATE cannot be read")}
 	}
-	if !s.isCaptured(names[0]) {
+	if !s.tables.isCaptured(names[0]) {
 		return nil
 	}
-	definition := cmp.Or(s.history.Table(names[0]), &schema.Table{Name: names[0]})
-	s.noteTableChange(definition.Name, definition.Name)
-	if s.Skips(cdc.Truncate) {
-		s.noteStale(definition.Name.String(), "truncated, which skipped.operations leaves out")
+	definition := cmp.Or(s.tables.history.Table(names[0]), &schema.Table{Name: names[0]})
+	s.snapshots.noteTableChange(definition.Name, definition.Name)
+	if s.options.Skips(cdc.Truncate) {
+		s.status.noteStale(definition.Name.String(), "truncated, which skipped.operations leaves out")
 		return nil
 	}
 	if definition.Unknown != "" {
 		definition = &schema.Table{Name: definition.Name}
 	}
-	t, err := s.newTable(definition, nil)
+	t, err := s.tables.newTable(definition, nil)
 	if err != nil {
 		return err
 	}
-	s.Add(t.Table, cdc.Truncate, nil, nil, s.newSource(s.sourceAt(e, t)))
+	s.events.Add(t.Table, cdc.Truncate, nil, nil, s.newSource(s.sourceAt(e, t)))
 	return nil
 }
 
 func (s *source) applyDDL(e *binlog.Event, statement *schema.Statement) {
 	earlier := map[schema.Name]*schema.Table{}
 	for _, name := range statement.Tables {
-		earlier[name] = s.history.Table(name)
+		earlier[name] = s.tables.history.Table(name)
 	}
-	changes := s.applyGuarded(statement)
+	changes := s.tables.applyGuarded(statement)
 	if len(changes) > 0 {
 		s.transaction.hasDDL = true
 		clear(s.mapped)
 	}
 	s.addSchemaEvents(statement, changes, s.sourceAt(e, &table{}))
 	for _, c := range changes {
-		if current := s.history.Table(c.Name); s.isShadow(c.Previous) && current != nil && earlier[c.Name] != nil {
-			s.history.Put(withFormerNames(current, earlier[c.Name]))
+		if current := s.tables.history.Table(c.Name); s.tables.isShadow(c.Previous) && current != nil &&
+			earlier[c.Name] != nil {
+			s.tables.history.Put(withFormerNames(current, earlier[c.Name]))
 		}
-		if old := earlier[c.Name]; c.Type == "CREATE" && old != nil && old.Unknown == "" && s.isCaptured(c.Name) {
-			s.noteStale(c.Name.String(), "dropped by CREATE OR REPLACE")
+		if old := earlier[c.Name]; c.Type == "CREATE" && old != nil && old.Unknown == "" &&
+			s.tables.isCaptured(c.Name) {
+			s.status.noteStale(c.Name.String(), "dropped by CREATE OR REPLACE")
 		}
 		s.followValues(statement, earlier[c.Name], c.Table)
 		s.followChange(c, earlier[c.Name] != nil || statement.Kind == schema.KindDatabase)
@@ -94,21 +96,21 @@ func (s *source) applyDDL(e *binlog.Event, statement *schema.Statement) {
 func (s *source) followChange(c schema.Change, hasExisted bool) {
 	from, to, cause := cmp.Or(c.Previous, c.Name), c.Name, ""
 	switch {
-	case from != to && s.isShadow(to): // the first half of an online schema change's swap
+	case from != to && s.tables.isShadow(to): // the first half of an online schema change's swap
 		to = from
-	case from != to && s.isShadow(from):
+	case from != to && s.tables.isShadow(from):
 		from = to
 	case from != to:
 		cause = "renamed to " + to.String()
-		if hasExisted || !s.isCaptured(from) { // its rows replace others, or are in no topic
+		if hasExisted || !s.tables.isCaptured(from) { // its rows replace others, or are in no topic
 			cause += s.readAltered(to)
 		}
 	case c.Table == nil && hasExisted:
 		to = schema.Name{}
 		cause = "dropped"
 	}
-	s.noteTableChange(from, to)
-	if cause != "" && (s.isCaptured(from) || s.isCaptured(c.Name)) {
-		s.noteStale(from.String(), cause)
+	s.snapshots.noteTableChange(from, to)
+	if cause != "" && (s.tables.isCaptured(from) || s.tables.isCaptured(c.Name)) {
+		s.status.noteStale(from.String(), cause)
 	}
 }

@@ -92,8 +92,15 @@ func (o *options) watch(ctx context.Context, t *connect.SourceTask) error {
 	return context.Cause(ctx)
 }
 
+// reporter writes the task's status, and keeps the lasting entries in the position.
+type reporter struct {
+	task  *connect.SourceTask
+	at    *position
+	found core.Findings
+}
+
 // reportLag shows the age of the last transaction, unless it is small.
-func (s *source) reportLag(lag time.Duration) {
+func (s *reporter) reportLag(lag time.Duration) {
 	const shownFrom = 5 * time.Second
 	var shown string
 	if lag >= shownFrom && s.at.Seconds != 0 {
@@ -103,14 +110,14 @@ func (s *source) reportLag(lag time.Duration) {
 }
 
 // reportTables counts the captured tables, and names working copies and masks that match nothing.
-func (s *source) reportTables() {
+func (s *definitions) reportTables() {
 	var shadows, unmatched, renamed []string
-	count, protections := 0, slices.Clone(s.Protected)
+	count, protections := 0, slices.Clone(s.options.Protected)
 	for _, t := range s.history.Tables() {
 		if s.isCaptured(t.Name) {
 			count++
 			renamed = append(renamed, s.renamedColumns(t.Name)...)
-		} else if s.captures(t.Name) && !t.IsSequence {
+		} else if s.options.captures(t.Name) && !t.IsSequence {
 			shadows = append(shadows, t.Name.String())
 		}
 		protections = slices.DeleteFunc(protections, func(p core.Pattern) bool {
@@ -130,10 +137,10 @@ func (s *source) reportTables() {
 }
 
 // noteStale records that a topic may differ from its table.
-func (s *source) noteStale(table, cause string) {
+func (s *reporter) noteStale(table, cause string) {
 	s.task.Log.Warn("tables need attention", "problem", text.Escape(cause), "tables", text.Escape(table))
 	s.at.Stale = core.AppendLatest(s.at.Stale, table+" ("+cause+")")
 	s.reportStale()
 }
 
-func (s *source) reportStale() { core.ReportNotes(s.task, "changes without events", s.at.Stale, "") }
+func (s *reporter) reportStale() { core.ReportNotes(s.task, "changes without events", s.at.Stale, "") }

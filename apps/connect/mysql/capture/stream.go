@@ -57,15 +57,15 @@ func (u *undecodable) Error() string {
 
 // follow streams until a snapshot is needed.
 func (s *source) follow(ctx context.Context) error {
-	for !s.needsSnapshot() {
+	for !s.at.needsSnapshot() {
 		wait := idleTick
-		if len(s.Records) > 0 || (len(s.at.Requests.Incremental) > 0 && !s.at.Requests.IsPaused) {
+		if len(s.events.Records) > 0 || (len(s.at.Requests.Incremental) > 0 && !s.at.Requests.IsPaused) {
 			wait = time.Millisecond
 		}
 		if err := s.step(ctx, wait); err != nil {
 			return err
 		}
-		if err := s.stepIncremental(ctx); err != nil {
+		if err := s.snapshots.stepIncremental(ctx); err != nil {
 			return err
 		}
 	}
@@ -83,7 +83,7 @@ func (s *source) catchUp(ctx context.Context, to binlog.Place) (err error) {
 // step applies the next group if one arrives in time, and ends the batch if that is due.
 func (s *source) step(ctx context.Context, wait time.Duration) (err error) {
 	if s.reader == nil {
-		s.reader, err = s.log.Follow(s.Life, s.at.Place, s.readerID)
+		s.reader, err = s.log.Follow(s.feed.Life, s.at.Place, s.options.readerID)
 		if err != nil {
 			return err
 		}
@@ -100,17 +100,17 @@ func (s *source) step(ctx context.Context, wait time.Duration) (err error) {
 		}
 	}
 	age := time.Since(s.flushedAt)
-	if age < linger && !s.IsFull() {
+	if age < linger && !s.events.IsFull() {
 		return nil
 	}
-	s.AddHeartbeat()
+	s.events.AddHeartbeat()
 	if g == nil && wait == idleTick {
-		s.reportLag(0)
+		s.status.reportLag(0)
 	}
-	if len(s.Records) == 0 && (age < idleTick || s.at.Place == s.flushed) {
+	if len(s.events.Records) == 0 && (age < idleTick || s.at.Place == s.flushed) {
 		return nil
 	}
-	s.reportLag(time.Since(time.Unix(s.at.Seconds, 0)))
+	s.status.reportLag(time.Since(time.Unix(s.at.Seconds, 0)))
 	return s.flush(ctx)
 }
 
@@ -168,7 +168,7 @@ func (s *source) applyChanges(ctx context.Context, g *binlog.Group) error {
 		return cmp.Or(s.commitBeforeFailure(ctx), err)
 	}
 	if err == nil && s.boundaries != nil && len(s.at.Events) > 0 {
-		s.Records = append(s.Records, s.boundaries.Record(x.id, g.Time.UnixMilli(), s.at.Events))
+		s.events.Records = append(s.events.Records, s.boundaries.Record(x.id, g.Time.UnixMilli(), s.at.Events))
 	}
 	return err
 }
@@ -180,7 +180,7 @@ func (s *source) commitBeforeFailure(ctx context.Context) error {
 	}
 	committed, done := context.WithCancel(ctx)
 	defer done()
-	err := s.Send(ctx, s.Events, s.offsets(), done)
+	err := s.feed.Send(ctx, s.events, s.offsets(), done)
 	if err == nil {
 		<-committed.Done()
 	}
@@ -208,7 +208,7 @@ func (s *source) applyEvent(ctx context.Context, e *binlog.Event, isUndone bool)
 	case binlog.Statement:
 		err = s.applyStatement(ctx, e)
 	case binlog.RowsQuery:
-		if s.includesQuery {
+		if s.options.includesQuery {
 			x.query = strings.ToValidUTF8(string(e.RowsQuery()), "\uFFFD")
 		} else if s.log.IsMariaDB {
 			return nil // Debezium does not ask for it, so it does not count
@@ -216,7 +216,7 @@ func (s *source) applyEvent(ctx context.Context, e *binlog.Event, isUndone bool)
 	case binlog.TableMap:
 		err = s.mapTable(e)
 	case binlog.Insert, binlog.Update, binlog.Delete, binlog.PartialUpdate:
-		if !isUndone && s.capturesOrigin(x.gtid) {
+		if !isUndone && s.options.capturesOrigin(x.gtid) {
 			err = s.applyRows(ctx, e, kind)
 		}
 	case binlog.Incident:

@@ -26,19 +26,19 @@ type table struct {
 	boxedDatabase, boxedName any
 }
 
-func (s *source) newTable(definition *schema.Table, logged *replication.TableMapEvent) (*table, error) {
+func (s *definitions) newTable(definition *schema.Table, logged *replication.TableMapEvent) (*table, error) {
 	protected, err := s.protect(definition)
 	if err != nil {
 		return nil, err
 	}
-	described, err := s.describeTable(protected, logged, s.sourceSchema)
+	described, err := s.options.describeTable(protected, logged, s.sourceSchema)
 	if err != nil {
 		return nil, err
 	}
-	s.found.Report(s.task, described)
+	s.status.found.Report(s.task, described)
 	name := definition.Name
 	return &table{Table: described, name: name, definition: definition, logged: logged, fullName: name.String(),
-		hasSignals:    s.IsSignalTable(name.Database, name.Table),
+		hasSignals:    s.options.IsSignalTable(name.Database, name.Table),
 		boxedDatabase: name.Database, boxedName: name.Table}, nil
 }
 

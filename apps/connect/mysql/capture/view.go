@@ -70,9 +70,9 @@ func (o *options) connectReader(ctx context.Context) (*mysql.Conn, error) {
 }
 
 // connectView replaces the view by a session without a transaction.
-func (s *source) connectView(ctx context.Context) error {
+func (s *snapshots) connectView(ctx context.Context) error {
 	s.closeView()
-	conn, err := s.connectReader(ctx)
+	conn, err := s.options.connectReader(ctx)
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (s *source) connectView(ctx context.Context) error {
 }
 
 // openView sets s.view to one for a table, and streams up to it.
-func (s *source) openView(ctx context.Context, name schema.Name) error {
+func (s *snapshots) openView(ctx context.Context, name schema.Name) error {
 	if err := s.connectView(ctx); err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (s *source) openView(ctx context.Context, name schema.Name) error {
 	return err
 }
 
-func (s *source) closeView() {
+func (s *snapshots) closeView() {
 	if s.view != nil {
 		s.view.Close()
 		s.view = nil
@@ -115,7 +115,7 @@ func (s *source) closeView() {
 
 // hasVersions reports whether a table's engine has consistent reads, unlike MyISAM, Aria and
 // MEMORY.
-func (s *source) hasVersions(ctx context.Context, name schema.Name) (bool, error) {
+func (s *snapshots) hasVersions(ctx context.Context, name schema.Name) (bool, error) {
 	row, err := s.db.QueryRow(ctx,
 		"SELECT ENGINE FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?",
 		name.Database, name.Table)
@@ -148,7 +148,7 @@ func beginAfter(ctx context.Context, conn *mysql.Conn, earliest binlog.Place) (p
 }
 
 // beginBetweenChanges tries to open the view at a moment in which a table does not change.
-func (s *source) beginBetweenChanges(ctx context.Context, name schema.Name) (isOpen bool, err error) {
+func (s *snapshots) beginBetweenChanges(ctx context.Context, name schema.Name) (isOpen bool, err error) {
 	const attempts = 5
 	for range attempts {
 		from, isVisible, err := s.beginAtEnd(ctx, 200*time.Millisecond)
@@ -172,7 +172,8 @@ func (s *source) beginBetweenChanges(ctx context.Context, name schema.Name) (isO
 
 // beginAtEnd returns the end of the log, and then begins the view. isVisible reports whether the
 // view is sure to have all commits before that place. It can have later ones too.
-func (s *source) beginAtEnd(ctx context.Context, patience time.Duration) (end binlog.Place, isVisible bool, err error) {
+func (s *snapshots) beginAtEnd(ctx context.Context, patience time.Duration,
+) (end binlog.Place, isVisible bool, err error) {
 	end, err = readEnd(ctx, s.db)
 	if err == nil && !s.db.Version.IsMariaDB {
 		isVisible, err = awaitCommits(ctx, s.db, patience)
@@ -212,8 +213,8 @@ func awaitCommits(ctx context.Context, db *mysql.Conn, patience time.Duration) (
 }
 
 // beginUnderLock begins the view while another session keeps writers from a table.
-func (s *source) beginUnderLock(ctx context.Context, name schema.Name) (binlog.Place, error) {
-	locker, err := s.connectReader(ctx)
+func (s *snapshots) beginUnderLock(ctx context.Context, name schema.Name) (binlog.Place, error) {
+	locker, err := s.options.connectReader(ctx)
 	if err != nil {
 		return binlog.Place{}, err
 	}
@@ -233,7 +234,7 @@ func (s *source) beginUnderLock(ctx context.Context, name schema.Name) (binlog.P
 }
 
 // holdLock locks a table without consistent reads in the view's session, as a query of it would.
-func (s *source) holdLock(ctx context.Context, name schema.Name) (end binlog.Place, err error) {
+func (s *snapshots) holdLock(ctx context.Context, name schema.Name) (end binlog.Place, err error) {
 	s.view.only = name
 	if err := s.catchUpToEnd(ctx); err != nil { // little is then left to stream under the lock
 		return end, err
@@ -248,7 +249,7 @@ func (s *source) holdLock(ctx context.Context, name schema.Name) (end binlog.Pla
 	return readEnd(ctx, s.db)
 }
 
-func (s *source) catchUpToEnd(ctx context.Context) error {
+func (s *snapshots) catchUpToEnd(ctx context.Context) error {
 	end, err := readEnd(ctx, s.db)
 	if err != nil {
 		return err
@@ -257,7 +258,7 @@ func (s *source) catchUpToEnd(ctx context.Context) error {
 }
 
 // beginWithOverlap is the way without a lock. The stream repeats changes that the view already has.
-func (s *source) beginWithOverlap(ctx context.Context, name schema.Name) (binlog.Place, error) {
+func (s *snapshots) beginWithOverlap(ctx context.Context, name schema.Name) (binlog.Place, error) {
 	const patience = 12 * time.Second // longer than a commit waits for a semisynchronous replica
 	s.warnRepeated(name, "it may not be locked")
 	end, _, err := s.beginAtEnd(ctx, patience)
@@ -267,16 +268,16 @@ func (s *source) beginWithOverlap(ctx context.Context, name schema.Name) (binlog
 // lock keeps writers from a table, and returns false if the settings or the grants forbid that.
 // A waiting READ lock holds up nobody, but overlapping writers can starve it. A waiting WRITE lock
 // holds up the table for a second. The global lock is for a user who has only RELOAD.
-func (s *source) lock(ctx context.Context, conn *mysql.Conn, name schema.Name, isBrief bool) (bool, error) {
+func (s *snapshots) lock(ctx context.Context, conn *mysql.Conn, name schema.Name, isBrief bool) (bool, error) {
 	const codeReadOnly = 1290
-	if !s.mayLock() {
+	if !s.options.mayLock() {
 		return false, nil
 	}
 	statements := []string{"LOCK TABLES " + quoteTable(name) + " READ", "LOCK TABLES " + quoteTable(name) + " WRITE"}
 	for attempt := 0; ; attempt++ {
 		err := conn.ExecAll(ctx, statements[attempt%len(statements)])
 		switch code := mysql.Code(err); {
-		case mysql.IsDenied(err) && isBrief && attempt == 0 && s.mayLockGlobally():
+		case mysql.IsDenied(err) && isBrief && attempt == 0 && s.options.mayLockGlobally():
 			statements = []string{"FLUSH TABLES WITH READ LOCK"}
 		case mysql.IsDenied(err):
 			return false, nil

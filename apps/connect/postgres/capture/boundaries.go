@@ -15,13 +15,13 @@ func (t *transaction) idAt(lsn pglogrepl.LSN) string { return fmt.Sprintf("%d:%d
 // numberEvents fills the field "transaction" of the records from an index on. It puts a BEGIN
 // before the first event of a transaction.
 func (r *stream) numberEvents(from int, lsn pglogrepl.LSN) {
-	if r.boundaries == nil || from == len(r.Records) {
+	if r.boundaries == nil || from == len(r.events.Records) {
 		return
 	}
 	isFirst := len(r.at.Events) == 0
-	r.at.Events = core.NumberEvents(r.Records[from:], r.transaction.idAt(lsn), r.at.Events)
+	r.at.Events = core.NumberEvents(r.events.Records[from:], r.transaction.idAt(lsn), r.at.Events)
 	if isFirst && len(r.at.Events) > 0 {
-		r.Records = slices.Insert(r.Records, from, r.boundary(r.transaction.first, nil))
+		r.events.Records = slices.Insert(r.events.Records, from, r.boundary(r.transaction.first, nil))
 	}
 }
 
@@ -31,7 +31,7 @@ func (r *stream) endTransaction(end pglogrepl.LSN) {
 		return
 	}
 	if r.boundaries != nil && len(r.at.Events) > 0 {
-		r.Records = append(r.Records, r.boundary(end, r.at.Events))
+		r.events.Records = append(r.events.Records, r.boundary(end, r.at.Events))
 	}
 	r.at.Events = nil
 	r.at.Inherited = lastEvent{}

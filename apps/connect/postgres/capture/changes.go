@@ -55,7 +55,7 @@ func (r *stream) apply(ctx context.Context, lsn pglogrepl.LSN, data []byte) (err
 	if data[0] == 'R' {
 		return r.noteRelation(data)
 	}
-	m, t := message{rest: r.Keep(data[1:])}, &r.transaction
+	m, t := message{rest: r.events.Keep(data[1:])}, &r.transaction
 	switch data[0] {
 	case 'B':
 		err = r.begin(ctx, lsn, &m)
@@ -85,13 +85,13 @@ func (r *stream) applyChange(ctx context.Context, lsn pglogrepl.LSN, kind byte, 
 	if isPast, err := r.proveChange(ctx); isPast || err != nil {
 		return err
 	}
-	t, from, whole := &r.transaction, len(r.Records), *m
+	t, from, whole := &r.transaction, len(r.events.Records), *m
 	t.changes++
 	delivered := t.inherited.pass(lsn)
 	if t.changes <= t.skip || delivered == deliveredAll || delivered == deliveredFirst && kind == 'I' {
 		return r.replay(ctx, kind, m)
 	}
-	if kind == 'I' && r.SignalTables != nil {
+	if kind == 'I' && r.options.SignalTables != nil {
 		if err := r.receiveSignal(ctx, *m); err != nil {
 			return err
 		}
@@ -101,12 +101,12 @@ func (r *stream) applyChange(ctx context.Context, lsn pglogrepl.LSN, kind byte, 
 	} else {
 		err = r.change(ctx, lsn, kind, m)
 	}
-	if delivered == deliveredFirst && len(r.Records) > from {
-		r.Records = slices.Delete(r.Records, from, from+1)
+	if delivered == deliveredFirst && len(r.events.Records) > from {
+		r.events.Records = slices.Delete(r.events.Records, from, from+1)
 	}
 	r.numberEvents(from, lsn)
 	r.notePlace()
-	if err == nil && kind == 'I' && r.at.Early != nil && len(r.Records) > from {
+	if err == nil && kind == 'I' && r.at.Early != nil && len(r.events.Records) > from {
 		return r.early.noteEarlyInsert(ctx, r, lsn, whole)
 	}
 	return err
@@ -125,7 +125,7 @@ func (r *stream) begin(ctx context.Context, lsn pglogrepl.LSN, m *message) error
 		return r.advance(ctx, commit)
 	}
 	r.transaction = transaction{id: id, commit: commit, first: lsn, micros: micros,
-		source: r.sourceValues(r.server.Database.Text, time.UnixMicro(micros+epochMicros), int64(id))}
+		source: r.sender.sourceValues(r.options.server.Database.Text, time.UnixMicro(micros+epochMicros), int64(id))}
 	if commit == r.at.Commit {
 		r.transaction.skip = r.at.Changes
 		r.transaction.message = r.at.Message
@@ -145,7 +145,7 @@ func (r *stream) noteRelation(data []byte) error {
 		return errMalformed
 	}
 	r.relations[described.RelationID] = &relation{described: described,
-		hasSignals: r.IsSignalTable(described.Namespace, described.RelationName)}
+		hasSignals: r.options.IsSignalTable(described.Namespace, described.RelationName)}
 	r.described = described.RelationID
 	return nil
 }
@@ -163,7 +163,7 @@ func (r *stream) table(ctx context.Context, oid uint32) (_ *table, err error) {
 		}
 		r.followRoot(found.described)
 	}
-	hasRows := r.hasRows(found.described.RelationID)
+	hasRows := r.tables.hasRows(found.described.RelationID)
 	if found.isExcluded || (!hasRows && !r.isGoneUnseen(found.described)) {
 		return nil, nil
 	}
@@ -173,9 +173,9 @@ func (r *stream) table(ctx context.Context, oid uint32) (_ *table, err error) {
 			found.isExcluded = true
 			return nil, err
 		}
-		r.reportFindings(found.table)
-		if !hasRows && r.publication.hasAllInserts {
-			r.warnMissed(found.table.String(), earlyChanges)
+		r.tables.reportFindings(found.table)
+		if !hasRows && r.tables.publication.hasAllInserts {
+			r.tables.warnMissed(found.table.String(), earlyChanges)
 		}
 	}
 	return found.table, nil
@@ -184,7 +184,7 @@ func (r *stream) table(ctx context.Context, oid uint32) (_ *table, err error) {
 // borderOf returns nil unless a table has been read only in part.
 func (r *stream) borderOf(oid uint32) *border {
 	if b := r.at.Border; b != nil && b.Table == oid {
-		if _, isRead := r.read[oid]; !isRead {
+		if _, isRead := r.tables.read[oid]; !isRead {
 			return b
 		}
 	}
@@ -194,11 +194,11 @@ func (r *stream) borderOf(oid uint32) *border {
 func (r *stream) sequence(lsn pglogrepl.LSN) string {
 	var buffer [64]byte
 	sequence := strconv.AppendUint(append(buffer[:0], `["`...), uint64(r.at.LSN), 10)
-	return r.Keep(append(strconv.AppendUint(append(sequence, `","`...), uint64(lsn), 10), `"]`...))
+	return r.events.Keep(append(strconv.AppendUint(append(sequence, `","`...), uint64(lsn), 10), `"]`...))
 }
 
 func (r *stream) sourceAt(t *table, lsn pglogrepl.LSN) *connect.Struct {
-	source := r.newSource(t, &r.transaction.source)
+	source := r.sender.newSource(t, &r.transaction.source)
 	source.Values[core.SourceSequence] = r.sequence(lsn)
 	source.Values[sourceLSN] = int64(lsn)
 	return source
@@ -219,15 +219,16 @@ func (r *stream) truncate(ctx context.Context, lsn pglogrepl.LSN, m *message) er
 		if b := r.borderOf(t.oid); b != nil {
 			b.Ties = 0
 		}
-		if !r.Skips("t") {
-			r.Add(&t.Table, "t", nil, nil, r.sourceAt(t, lsn))
+		if !r.options.Skips("t") {
+			r.events.Add(&t.Table, "t", nil, nil, r.sourceAt(t, lsn))
 			continue
 		}
-		r.truncates++
-		r.noteStale(t.String(), "a truncate was skipped")
+		r.tables.truncates++
+		r.tables.noteStale(t.String(), "a truncate was skipped")
 		r.task.Log.Warn("a truncate is skipped: set skipped.operations=none to capture it", "table", t.String())
-		r.task.Report("skipped truncates", fmt.Sprintf("%d, the last of %s: skipped.operations=none captures them", r.truncates,
-			text.Escape(t.String())))
+		r.task.Report("skipped truncates",
+			fmt.Sprintf("%d, the last of %s: skipped.operations=none captures them", r.tables.truncates,
+				text.Escape(t.String())))
 	}
 	return nil
 }
@@ -276,7 +277,7 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 		old = after // the identity has not changed
 	}
 	hasOld, hasNew := kind != 'I', kind != 'D'
-	if r.at.OnlyDeletes && hasNew && r.isSnapshotted(t) {
+	if r.at.OnlyDeletes && hasNew && r.options.isSnapshotted(t) {
 		hasOld, hasNew = before != nil && t.changesKey(before, after), false
 	}
 	if b := r.borderOf(t.oid); b != nil {
@@ -287,7 +288,8 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 			hasNew, err = b.covers(ctx, r.db, t, after, false)
 		}
 	}
-	isSkipped := (kind == 'I' && r.Skips("c")) || (kind == 'U' && r.Skips("u")) || (kind == 'D' && r.Skips("d"))
+	isSkipped := (kind == 'I' && r.options.Skips("c")) || (kind == 'U' && r.options.Skips("u")) ||
+		(kind == 'D' && r.options.Skips("d"))
 	if err != nil || (!hasOld && !hasNew) || isSkipped {
 		return err
 	}
@@ -304,11 +306,11 @@ func (r *stream) change(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *me
 	if hasOld && t.uniqueness == uniqueAtCommit { // without the headers, as the new key may be taken
 		err = r.release(ctx, t, before, holder, source)
 	} else if hasOld {
-		return r.AddKeyChange(ctx, r.task, &t.Table, before, after, source)
+		return r.events.AddKeyChange(ctx, r.task, &t.Table, before, after, source)
 	} else {
-		r.MarkUnchanged(&t.Table, after)
+		r.events.MarkUnchanged(&t.Table, after)
 	}
-	r.Add(&t.Table, "c", nil, after, source)
+	r.events.Add(&t.Table, "c", nil, after, source)
 	return err
 }
 

@@ -126,7 +126,7 @@ func (r *stream) findEnd(ctx context.Context, c *chunk, l *listed) error {
 }
 
 func (r *stream) fillChunk(ctx context.Context, c *chunk, l *listed, condition string) error {
-	size := r.ChunkSize()
+	size := r.options.ChunkSize()
 	b, limit := c.border, min(cmp.Or(r.window.limit, size), size)
 	query := fmt.Sprintf("%s AND (%s) <= (%s) AND (%s\n) ORDER BY %[2]s FETCH FIRST %[5]d ROWS WITH TIES", selectRows(c.table, l, b, false), b.order(),
 		castParameters(c.table, c.Key, len(b.Last)+1), condition, limit)

@@ -22,7 +22,6 @@ const (
 
 // correctEarlyInserts puts the corrections into the batch, each right after its insert.
 func (c *comparison) correctEarlyInserts(ctx context.Context) error {
-	s := c.source
 	if len(c.inserts) == 0 {
 		return nil
 	}
@@ -31,15 +30,15 @@ func (c *comparison) correctEarlyInserts(ctx context.Context) error {
 		byTable[insert.table.oid] = append(byTable[insert.table.oid], insert)
 	}
 	c.inserts = nil
-	batch := s.Records
+	batch := c.events.Records
 	for oid, all := range byTable {
 		for inserts := range slices.Chunk(all, keysPerQuery) {
 			err := c.readPresent(ctx, oid, func(now *table, query string) error {
 				present, err := c.readInserted(ctx, now, query, inserts)
 				for i := 0; err == nil && i < len(inserts); i++ {
-					s.Records = nil
+					c.events.Records = nil
 					err = c.correct(ctx, now, inserts[i], present)
-					corrections[inserts[i].end] = s.Records
+					corrections[inserts[i].end] = c.events.Records
 				}
 				return err
 			})
@@ -48,9 +47,9 @@ func (c *comparison) correctEarlyInserts(ctx context.Context) error {
 			}
 		}
 	}
-	s.Records = nil
+	c.events.Records = nil
 	for i, record := range batch {
-		s.Records = append(append(s.Records, record), corrections[i+1]...)
+		c.events.Records = append(append(c.events.Records, record), corrections[i+1]...)
 	}
 	return nil
 }
@@ -70,7 +69,6 @@ func (e earlyInsert) rowIn(now *table) []cell {
 // readInserted returns the present rows that have the keys of some inserts, by [hashRow].
 func (c *comparison) readInserted(ctx context.Context, now *table, query string, inserts []earlyInsert) (
 	map[string][]cell, error) {
-	s := c.source
 	const dataException = "22"
 	key := now.ownKey()
 	var tuples, values []string
@@ -85,10 +83,10 @@ func (c *comparison) readInserted(ctx context.Context, now *table, query string,
 		}
 	}
 	query += fmt.Sprintf(" AND (%s) IN (VALUES (%s))", borderBy(now, 0, key).order(), strings.Join(tuples, "), ("))
-	rows, present := s.db.conn.PgConn().ExecParams(ctx, query, parameters(values), nil, nil, nil), map[string][]cell{}
+	rows, present := c.db.conn.PgConn().ExecParams(ctx, query, parameters(values), nil, nil, nil), map[string][]cell{}
 	for rows.NextRow() {
 		row := make([]cell, len(now.columns))
-		s.CopyRow(row, rows.Values())
+		c.events.CopyRow(row, rows.Values())
 		present[hashRow(key, row)] = row
 	}
 	_, err := rows.Close()
@@ -100,33 +98,32 @@ func (c *comparison) readInserted(ctx context.Context, now *table, query string,
 
 // correct adds the events that turn an inserted row into the present one.
 func (c *comparison) correct(ctx context.Context, now *table, insert earlyInsert, present map[string][]cell) error {
-	s := c.source
 	t, then := insert.table, insert.rowIn(now)
 	key := hashRow(now.ownKey(), then)
 	row := present[key]
 	isGone := row == nil || core.Differ(now.Key, then, row)
 	isUpdated := row != nil && (isGone || core.Differ(now.Fields, then, row))
 	isRepeated := row != nil && c.noteKey(t.oid, key)
-	if e, isEarly := s.at.Early[t.oid]; isEarly && !e.Differs && (isGone || isUpdated || isRepeated) {
+	if e, isEarly := c.at.Early[t.oid]; isEarly && !e.Differs && (isGone || isUpdated || isRepeated) {
 		e.Differs = true
-		c.setEarly(t.oid, &e)
+		c.at.setEarly(t.oid, &e)
 	}
-	if isGone && !s.Skips("d") {
+	if isGone && !c.options.Skips("d") {
 		for i := range insert.row {
 			if !t.columns[i].isIdentity && !slices.Contains(t.Key, i) {
 				insert.row[i] = cell{Kind: core.NullCell}
 			}
 		}
-		if err := s.AddDelete(ctx, s.task, &t.Table, insert.row, insert.source); err != nil {
+		if err := c.events.AddDelete(ctx, c.task, &t.Table, insert.row, insert.source); err != nil {
 			return err
 		}
 	}
 	if isGone || !t.identifies(t.Fields) || !slices.EqualFunc(t.columns, now.columns, isSameColumn) {
 		then = nil
 	}
-	if isUpdated && !s.Skips("u") {
+	if isUpdated && !c.options.Skips("u") {
 		source := &connect.Struct{Schema: now.Source, Values: slices.Clone(insert.source.Values)}
-		s.Add(&now.Table, "u", then, row, source)
+		c.events.Add(&now.Table, "u", then, row, source)
 	}
 	return nil
 }
@@ -160,18 +157,19 @@ func (c *comparison) addMoved(ctx context.Context, r *stream, now *table, query 
 	for _, id := range e.Running {
 		query += fmt.Sprintf(" AND xmin <> '%d'::xid", id)
 	}
-	source := r.sourceValues(r.server.Database.Text, time.Now().Truncate(time.Microsecond), int64(e.Next))
+	source := r.sender.sourceValues(r.options.server.Database.Text, time.Now().Truncate(time.Microsecond),
+		int64(e.Next))
 	source[core.SourceSequence] = r.sequence(r.at.LSN)
 	source[sourceLSN] = int64(r.at.LSN)
 	key, row := now.ownKey(), make([]cell, len(now.columns))
 	rows := r.db.conn.PgConn().ExecParams(ctx, query, nil, nil, nil, nil)
 	for rows.NextRow() {
-		r.CopyRow(row, rows.Values())
+		r.events.CopyRow(row, rows.Values())
 		if !c.keys[shortKey(now.oid, hashRow(key, row))] {
-			r.Add(&now.Table, "u", nil, row, r.newSource(now, &source))
+			r.events.Add(&now.Table, "u", nil, row, r.sender.newSource(now, &source))
 		}
-		if r.IsFull() {
-			if err := r.flush(ctx); err != nil {
+		if r.events.IsFull() {
+			if err := r.sender.flush(ctx); err != nil {
 				return err
 			}
 		}

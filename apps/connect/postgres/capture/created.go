@@ -12,11 +12,12 @@ import (
 
 // A publication for all tables has every change of a table from its creation on. With
 // stream.new.tables, such a table counts as read while it is empty, so its inserts are events. OIDs
-// show which tables are new. [source.admit] decides on the others.
+// show which tables are new. [tableState.admit] decides on the others.
 
-func (s *source) streamsNewTables() bool {
+func (s *tableState) streamsNewTables() bool {
 	p := s.publication
-	return s.Bool("stream.new.tables") && (p.isAllTables || p.hasAllInserts || (s.readsOnce && !s.manages(p)))
+	return s.options.Bool("stream.new.tables") &&
+		(p.isAllTables || p.hasAllInserts || (s.readsOnce && !s.options.manages(p)))
 }
 
 func (o *options) wantsAllInserts(p *publication) bool {
@@ -78,7 +79,7 @@ func (d *database) findBornPublished(ctx context.Context, p *publication, captur
 }
 
 // noteNewest records that tables up to an OID may have changes before the position.
-func (s *source) noteNewest(oid uint32) {
+func (s *tableState) noteNewest(oid uint32) {
 	if s.streamsNewTables() {
 		s.at.Newest = max(s.at.Newest, oid, 1)
 	} else {
@@ -86,8 +87,8 @@ func (s *source) noteNewest(oid uint32) {
 	}
 }
 
-func (s *source) isNewTable(oid uint32) bool {
-	return s.at.Newest != 0 && oid > s.at.Newest && (s.readsOnce || s.behavior.reportsGaps || !s.at.IsSnapshot)
+func (s *tableState) isNewTable(oid uint32) bool {
+	return s.at.Newest != 0 && oid > s.at.Newest && (s.readsOnce || s.options.behavior.reportsGaps || !s.at.IsSnapshot)
 }
 
 func (l *listing) newest() (newest uint32) {
@@ -101,27 +102,28 @@ func (l *listing) newest() (newest uint32) {
 // change is passed over.
 func (r *stream) awaitNewTable(ctx context.Context, found *relation) error {
 	d := found.described
-	mayHaveJoined := r.readsOnce && !r.hasRows(d.RelationID) && r.captures(d.Namespace, d.RelationName)
-	if !mayHaveJoined && !r.isNewTable(d.RelationID) {
+	mayHaveJoined := r.tables.readsOnce && !r.tables.hasRows(d.RelationID) &&
+		r.options.captures(d.Namespace, d.RelationName)
+	if !mayHaveJoined && !r.tables.isNewTable(d.RelationID) {
 		return nil
 	}
 	if err := r.awaitListing(ctx); err != nil {
 		return err
 	}
-	r.admit(r.remembered)
-	r.noteNewest(d.RelationID)
+	r.tables.admit(r.tables.remembered)
+	r.tables.noteNewest(d.RelationID)
 	return nil
 }
 
 // followRoot gives the inserts of a partition to its table, if that is captured in its place. They
 // come under the partition's name until the table is in our publication.
 func (r *stream) followRoot(described *pglogrepl.RelationMessage) {
-	if !r.publication.hasAllInserts || r.hasRows(described.RelationID) {
+	if !r.tables.publication.hasAllInserts || r.tables.hasRows(described.RelationID) {
 		return
 	}
-	r.remember()
-	if part := r.remembered.all[described.RelationID]; part != nil {
-		if root := r.remembered.captured[part.root]; root != nil {
+	r.tables.remember()
+	if part := r.tables.remembered.all[described.RelationID]; part != nil {
+		if root := r.tables.remembered.captured[part.root]; root != nil {
 			described.RelationID = root.oid
 			described.Namespace = root.schema
 			described.RelationName = root.name
@@ -132,11 +134,11 @@ func (r *stream) followRoot(described *pglogrepl.RelationMessage) {
 // isGoneUnseen reports whether the changes of an unread table are wanted because no snapshot will
 // read it: it has been dropped, or has got a name that the lists leave out.
 func (r *stream) isGoneUnseen(d *pglogrepl.RelationMessage) bool {
-	l := r.listing.Load()
+	l := r.tables.listing.Load()
 	t := l.all[d.RelationID]
 	isGone := t == nil
-	if !isGone && r.readsOnce && (t.name != d.RelationName || t.schema != d.Namespace) {
+	if !isGone && r.tables.readsOnce && (t.name != d.RelationName || t.schema != d.Namespace) {
 		isGone = l.captured[t.oid] == nil
 	}
-	return isGone && l.horizon.has(r.transaction.id) && r.Bool("stream.new.tables")
+	return isGone && l.horizon.has(r.transaction.id) && r.options.Bool("stream.new.tables")
 }

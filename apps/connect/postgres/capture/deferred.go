@@ -109,10 +109,11 @@ func (c *claims) hash(t *table, cells []cell) (key, row uint64) {
 // release adds the events for a key that a row has left. If another row may still have it, that is
 // read as it is now: its later changes follow in the stream.
 func (r *stream) release(ctx context.Context, t *table, old []cell, h holder, source *connect.Struct) error {
-	if h == holderLatest && !r.Skips("c") && !r.Skips("u") {
+	if h == holderLatest && !r.options.Skips("c") && !r.options.Skips("u") {
 		return nil
 	}
-	if err := r.AddDelete(ctx, r.task, &t.Table, old, source); err != nil || h == holderNone || r.Skips("c") {
+	if err := r.events.AddDelete(ctx, r.task, &t.Table, old, source); err != nil || h == holderNone ||
+		r.options.Skips("c") {
 		return err
 	}
 	results := make([]string, len(t.columns))
@@ -128,8 +129,8 @@ func (r *stream) release(ctx context.Context, t *table, old []cell, h holder, so
 	}
 	if values != nil {
 		row := make([]cell, len(t.columns))
-		r.CopyRow(row, values)
-		r.Add(&t.Table, "c", nil, row, source)
+		r.events.CopyRow(row, values)
+		r.events.Add(&t.Table, "c", nil, row, source)
 	}
 	return nil
 }

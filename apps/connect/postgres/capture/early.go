@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/postgres"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/format/text"
@@ -35,7 +36,13 @@ type earlyTable struct {
 
 // comparison corrects the early inserts of a source. A restart may lose its state.
 type comparison struct {
-	source *source
+	options *options
+	task    *connect.SourceTask
+	db      *database
+	events  *core.Events
+	at      *position
+	tables  *tableState
+
 	// inserts has those of the current batch, in its order.
 	inserts []earlyInsert
 	// writers has the open transactions that each table waits for.
@@ -55,17 +62,22 @@ type earlyInsert struct {
 }
 
 // setEarly stores a table's entry, or removes it for nil.
-func (c *comparison) setEarly(oid uint32, e *earlyTable) {
-	s := c.source
+func (p *position) setEarly(oid uint32, e *earlyTable) {
 	all := map[uint32]earlyTable{}
-	maps.Copy(all, s.at.Early)
+	maps.Copy(all, p.Early)
 	delete(all, oid)
 	if e != nil {
 		all[oid] = *e
 	}
-	s.at.Early = all
+	p.Early = all
 	if len(all) == 0 {
-		s.at.Early = nil
+		p.Early = nil
+	}
+}
+
+func (c *comparison) forgetTable(oid uint32) {
+	c.at.setEarly(oid, nil)
+	if c.at.Early == nil {
 		c.keys = nil
 	}
 }
@@ -77,16 +89,15 @@ func (t *listed) isComparable(o *options) bool {
 
 func (c *comparison) readInsertLSN(ctx context.Context) (pglogrepl.LSN, error) {
 	var lsn int64
-	err := c.source.db.scan(ctx, "SELECT (pg_current_wal_insert_lsn() - '0/0')::int8", nil, &lsn)
+	err := c.db.scan(ctx, "SELECT (pg_current_wal_insert_lsn() - '0/0')::int8", nil, &lsn)
 	return pglogrepl.LSN(lsn), err
 }
 
 // pollWriters sets a table's horizon if the writers that the first call has found have ended. ALTER
 // PUBLICATION does not wait for them.
 func (c *comparison) pollWriters(ctx context.Context, oid uint32) error {
-	s := c.source
 	var open []string
-	err := s.db.scan(ctx, `SELECT array_agg(virtualtransaction) FROM pg_locks
+	err := c.db.scan(ctx, `SELECT array_agg(virtualtransaction) FROM pg_locks
 		WHERE mode = 'RowExclusiveLock' AND granted AND (relation = $1 OR pg_partition_root(relation)::oid = $1)
 			AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
 			AND (pid IS NULL OR coalesce(virtualtransaction = ANY ($2), true))`,
@@ -99,12 +110,12 @@ func (c *comparison) pollWriters(ctx context.Context, oid uint32) error {
 		return nil
 	}
 	delete(c.writers, oid)
-	h, err := s.db.readHorizon(ctx)
+	h, err := c.db.readHorizon(ctx)
 	if err != nil {
 		return err
 	}
 	until, err := c.readInsertLSN(ctx)
-	c.setEarly(oid, &earlyTable{Next: h.next, Running: h.running, Until: until, Differs: s.at.Early[oid].Differs})
+	c.at.setEarly(oid, &earlyTable{Next: h.next, Running: h.running, Until: until, Differs: c.at.Early[oid].Differs})
 	return err
 }
 
@@ -126,7 +137,7 @@ func (c *comparison) noteEarlyInsert(ctx context.Context, r *stream, lsn pglogre
 		}
 	}
 	if isEarly && (horizon{e.Next, e.Running}).has(r.transaction.id) {
-		insert := earlyInsert{t, slices.Clone(r.newRow), r.sourceAt(t, lsn), len(r.Records)}
+		insert := earlyInsert{t, slices.Clone(r.newRow), r.sourceAt(t, lsn), len(r.events.Records)}
 		c.inserts = append(c.inserts, insert)
 	}
 	return nil
@@ -134,14 +145,14 @@ func (c *comparison) noteEarlyInsert(ctx context.Context, r *stream, lsn pglogre
 
 // stepEarly moves the comparisons on. It is called between transactions.
 func (c *comparison) stepEarly(ctx context.Context, r *stream) (err error) {
-	l := r.listing.Load()
+	l := r.tables.listing.Load()
 	for oid, e := range r.at.Early {
 		switch {
 		case e.Until == 0 && l != c.polled:
 			err = c.pollWriters(ctx, oid)
 		case e.Until == 0 || r.at.LSN < e.Until:
 		case e.IsCompared:
-			c.setEarly(oid, nil)
+			c.forgetTable(oid)
 		default:
 			err = c.endComparison(ctx, r, oid)
 		}
@@ -155,12 +166,12 @@ func (c *comparison) stepEarly(ctx context.Context, r *stream) (err error) {
 
 // endComparison follows the last early insert of a table.
 func (c *comparison) endComparison(ctx context.Context, r *stream, oid uint32) error {
-	if err := r.flush(ctx); err != nil {
+	if err := r.sender.flush(ctx); err != nil {
 		return err
 	}
 	e := r.at.Early[oid]
-	if !e.Differs || r.Skips("u") {
-		c.setEarly(oid, nil)
+	if !e.Differs || r.options.Skips("u") {
+		c.forgetTable(oid)
 		return nil
 	}
 	if err := r.awaitVisible(ctx); err != nil {
@@ -172,7 +183,7 @@ func (c *comparison) endComparison(ctx context.Context, r *stream, oid uint32) e
 	}
 	e.IsCompared = true
 	e.Until, err = c.readInsertLSN(ctx)
-	c.setEarly(oid, &e)
+	c.at.setEarly(oid, &e)
 	return err
 }
 
@@ -181,14 +192,13 @@ var errOtherKey = errors.New("its key has changed")
 // readPresent calls read with a table as it is now, and a query for its rows that ends in a
 // condition. It reports a table that cannot be compared any more.
 func (c *comparison) readPresent(ctx context.Context, oid uint32, read func(now *table, query string) error) error {
-	s := c.source
 	const undefinedColumn = "42703"
 	for {
-		l := s.listing.Load().captured[oid]
+		l := c.tables.listing.Load().captured[oid]
 		if l == nil || !l.hasKey {
 			break
 		}
-		now, _, err := s.db.lock(ctx, l, s.at.Layouts[oid].Excluded, false)
+		now, _, err := c.db.lock(ctx, l, c.at.Layouts[oid].Excluded, false)
 		if err == nil && now.ownKey() == nil {
 			break
 		}
@@ -209,8 +219,8 @@ func (c *comparison) readPresent(ctx context.Context, oid uint32, read func(now 
 			return context.Cause(ctx)
 		}
 	}
-	s.warnMissed(s.at.knownName(oid), earlyChanges)
-	c.setEarly(oid, nil)
+	c.tables.warnMissed(c.at.knownName(oid), earlyChanges)
+	c.forgetTable(oid)
 	return nil
 }
 
@@ -218,7 +228,7 @@ func (c *comparison) readPresent(ctx context.Context, oid uint32, read func(now 
 // a correction may have deleted it already, and a change that removes its key follows.
 func (c *comparison) completeEarly(ctx context.Context, r *stream, t *table, row []cell) (isGone bool, err error) {
 	_, isEarly := r.at.Early[t.oid]
-	if !isEarly || !t.lacksValues(row) || r.Text("reselect.unavailable.values") == "false" {
+	if !isEarly || !t.lacksValues(row) || r.options.Text("reselect.unavailable.values") == "false" {
 		return false, nil
 	}
 	present, err := r.reselect(ctx, t, row)

@@ -25,14 +25,14 @@ const (
 )
 
 // sourceValues returns the field "source" of a transaction, without its table and its position.
-func (s *source) sourceValues(database string, at time.Time, transaction int64) (values [16]any) {
-	s.FillSource(values[:], database, at)
+func (s *sender) sourceValues(database string, at time.Time, transaction int64) (values [16]any) {
+	s.events.FillSource(values[:], database, at)
 	values[sourceTransaction] = transaction
 	return values
 }
 
-func (s *source) newSource(t *table, values *[16]any) *connect.Struct {
-	source := s.NewStruct(t.Source)
+func (s *sender) newSource(t *table, values *[16]any) *connect.Struct {
+	source := s.events.NewStruct(t.Source)
 	copy(source.Values, values[:])
 	source.Values[sourceSchemaName] = t.boxedSchema
 	source.Values[sourceTable] = t.boxedName

@@ -77,15 +77,15 @@ func (o *options) unmatchedExclusions(tables map[uint32]*listed) (entries []stri
 }
 
 // reportRenamedExclusions names the columns that only an earlier name excludes.
-func (s *source) reportRenamedExclusions(l *listing) {
-	if s.Columns.Exclude == nil {
+func (s *tableState) reportRenamedExclusions(l *listing) {
+	if s.options.Columns.Exclude == nil {
 		return
 	}
 	var names []string
 	for oid, t := range l.captured {
 		for i, a := range t.attributes {
 			if e, has := s.at.Layouts[oid].Excluded[i+1]; has && a.Name != "" &&
-				s.Columns.Exclude.Match(e.String()) && s.AllowsColumn(t.names, a.Name) {
+				s.options.Columns.Exclude.Match(e.String()) && s.options.AllowsColumn(t.names, a.Name) {
 				names = append(names, t.String()+"."+a.Name+" (was "+e.String()+")")
 			}
 		}

@@ -32,18 +32,18 @@ func withFormer(old []formerTable, added formerTable, l *listing) (all []formerT
 }
 
 // chooseGapRule sets readsOnce, and notes its default in the position.
-func (s *source) chooseGapRule() {
-	s.readsOnce = !s.Bool(gapsSetting)
-	if !s.Has(gapsSetting) {
+func (s *tableState) chooseGapRule() {
+	s.readsOnce = !s.options.Bool(gapsSetting)
+	if !s.options.Has(gapsSetting) {
 		s.at.ReadsOnce = s.readsOnce
 	} else if s.at.Tables == nil {
-		s.at.ReadsOnce = s.behavior.reportsGaps
+		s.at.ReadsOnce = s.options.behavior.reportsGaps
 	}
 }
 
 // admit decides on the captured tables that are unread. Each is streamed from now on, or is left
 // for a snapshot.
-func (s *source) admit(l *listing) {
+func (s *tableState) admit(l *listing) {
 	for oid, t := range l.captured {
 		if s.hasRows(oid) {
 			continue
@@ -54,9 +54,9 @@ func (s *source) admit(l *listing) {
 		}
 		if s.isNewTable(oid) && s.publication.hasAllInserts && t.isComparable(s.options) && !t.isWhole {
 			// An attached partition, or SET LOGGED, brings rows without inserts.
-			s.early.setEarly(oid, &earlyTable{Differs: t.file != oid})
+			s.at.setEarly(oid, &earlyTable{Differs: t.file != oid})
 		}
-		if missed != "" && !t.isWhole && (s.behavior.reportsGaps || s.readsOnce) {
+		if missed != "" && !t.isWhole && (s.options.behavior.reportsGaps || s.readsOnce) {
 			s.warnMissed(t.String(), missed)
 		}
 	}
@@ -64,7 +64,7 @@ func (s *source) admit(l *listing) {
 }
 
 // admission reports whether an unread table goes without a snapshot, and what its topic then lacks.
-func (s *source) admission(t *listed) (isStreamed bool, missed string) {
+func (s *tableState) admission(t *listed) (isStreamed bool, missed string) {
 	p, isNew := s.publication, s.isNewTable(t.oid)
 	_, isKnown := s.at.Known[t.oid]
 	switch {
@@ -74,13 +74,14 @@ func (s *source) admission(t *listed) (isStreamed bool, missed string) {
 		return true, "the rows of any partition that was gone before the connector saw the new table"
 	case isNew && p.hasAllInserts && t.isPartitioned:
 		return true, earlyChanges + ", and the rows of any partition that was gone by then"
-	case isNew && p.hasAllInserts && (t.isComparable(s.options) || !t.hasIdentity || (s.Skips("u") && s.Skips("d"))):
+	case isNew && p.hasAllInserts && (t.isComparable(s.options) || !t.hasIdentity ||
+		(s.options.Skips("u") && s.options.Skips("d"))):
 		return true, ""
 	case isNew && p.hasAllInserts:
 		return true, earlyChanges
-	case isNew && (t.membership == 0 || !s.extends(p)):
+	case isNew && (t.membership == 0 || !s.options.extends(p)):
 		return true, "any changes from before the new table was published"
-	case s.readsOnce && !s.isSnapshotted(t):
+	case s.readsOnce && !s.options.isSnapshotted(t):
 		return true, "any changes from before it joined the capture, since snapshot.mode does not read it"
 	case isKnown && s.at.IsSnapshot:
 		return false, ""
@@ -96,7 +97,7 @@ func (s *source) admission(t *listed) (isStreamed bool, missed string) {
 
 // wasCaptured reports whether topics may have the rows of an unread table: from itself, from its
 // partitions or their table, or from a table that it replaces.
-func (s *source) wasCaptured(t *listed) bool {
+func (s *tableState) wasCaptured(t *listed) bool {
 	for oid, k := range s.at.Known {
 		if s.hasRows(oid) && slices.Contains(k.Files, t.file) {
 			return true
@@ -107,7 +108,7 @@ func (s *source) wasCaptured(t *listed) bool {
 }
 
 // isSuccessor reports whether another table has been captured under a table's name.
-func (s *source) isSuccessor(t *listed) bool {
+func (s *tableState) isSuccessor(t *listed) bool {
 	name := t.String()
 	for oid, k := range s.at.Known {
 		if oid != t.oid && k.Name == name && s.hasRows(oid) {
@@ -119,11 +120,11 @@ func (s *source) isSuccessor(t *listed) bool {
 
 // passGaps reports the tables whose changes may have gone unpublished, and has them continue
 // without a snapshot.
-func (s *source) passGaps(l *listing) {
+func (s *tableState) passGaps(l *listing) {
 	const unpublished = "only if the publication has left out changes when it was altered"
 	if !s.readsOnce {
 		// In edition 0.4, too, a publication's options do not override no_data.
-		if s.behavior.reportsGaps && !s.Has(gapsSetting) && !readsAtFirst(s.Config) {
+		if s.options.behavior.reportsGaps && !s.options.Has(gapsSetting) && !readsAtFirst(s.options.Config) {
 			for _, t := range l.captured {
 				if s.at.Published.isRevised(t.publication, l.published) {
 					s.warnMissed(t.String(), unpublished)
@@ -155,7 +156,7 @@ func (s *source) passGaps(l *listing) {
 }
 
 // warnMissed notes that a table's topic may lack changes.
-func (s *source) warnMissed(table, which string) {
+func (s *tableState) warnMissed(table, which string) {
 	s.task.Log.Warn("a topic may lack changes of its table", "table", table, "missing", which)
 	s.at.Missed = core.AppendLatest(s.at.Missed, table+" ("+which+")")
 	s.reportNotes()

@@ -33,23 +33,23 @@ func (r *stream) beginProof(s slot) pglogrepl.LSN {
 	if h.Commit == 0 {
 		*h = history{Commit: r.at.LSN}
 	}
-	if r.isProven.Load() {
+	if r.feedback.isProven.Load() {
 		return r.at.LSN
 	}
 	r.awaitsLast = h.XID != 0 && h.Commit >= s.confirmed
 	start := min(max(h.Commit, s.confirmed), r.at.LSN)
-	r.isProven.Store(!r.awaitsLast && start == r.at.LSN)
+	r.feedback.isProven.Store(!r.awaitsLast && start == r.at.LSN)
 	return start
 }
 
 // provePlace takes the news that all commits before a place have been received.
 func (r *stream) provePlace(ctx context.Context, place pglogrepl.LSN) error {
 	switch {
-	case r.isProven.Load():
+	case r.feedback.isProven.Load():
 	case r.awaitsLast && place > r.at.History.Commit:
 		return r.breakHistory(ctx)
 	case !r.awaitsLast && place >= r.at.LSN:
-		r.isProven.Store(true)
+		r.feedback.isProven.Store(true)
 	}
 	return nil
 }
@@ -58,7 +58,7 @@ func (r *stream) provePlace(ctx context.Context, place pglogrepl.LSN) error {
 // all of that transaction.
 func (r *stream) proveChange(ctx context.Context) (isPast bool, err error) {
 	t, h := &r.transaction, &r.at.History
-	if r.isProven.Load() {
+	if r.feedback.isProven.Load() {
 		*h = history{Commit: t.commit, XID: t.id, Micros: t.micros}
 		return false, nil
 	}
@@ -66,15 +66,15 @@ func (r *stream) proveChange(ctx context.Context) (isPast bool, err error) {
 		return false, r.breakHistory(ctx)
 	}
 	r.awaitsLast = false
-	r.isProven.Store(t.commit >= r.at.LSN)
+	r.feedback.isProven.Store(t.commit >= r.at.LSN)
 	return t.commit < r.at.LSN, nil
 }
 
 // breakHistory stores the gap in the offset, where the next task finds it.
 func (r *stream) breakHistory(ctx context.Context) error {
 	r.at.History.IsBroken = true
-	if err := r.flush(ctx); err != nil {
+	if err := r.sender.flush(ctx); err != nil {
 		return fmt.Errorf("%s: %w", brokenHistory, err)
 	}
-	return gapError(r.connector, brokenHistory)
+	return gapError(r.options.connector, brokenHistory)
 }

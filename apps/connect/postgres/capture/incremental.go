@@ -51,7 +51,8 @@ func (w *window) note(transaction uint32, t *table, before, after []cell) {
 // stepIncremental reads or writes a chunk if one is due. It runs between transactions.
 func (r *stream) stepIncremental(ctx context.Context) error {
 	q, w := &r.at.Requests, &r.window
-	if len(q.Incremental) == 0 || q.IsPaused || r.until != 0 || !r.isProven.Load() || time.Now().Before(w.retryAt) {
+	if len(q.Incremental) == 0 || q.IsPaused || r.until != 0 || !r.feedback.isProven.Load() ||
+		time.Now().Before(w.retryAt) {
 		return nil
 	}
 	if w.chunk == nil {
@@ -63,7 +64,7 @@ func (r *stream) stepIncremental(ctx context.Context) error {
 		return nil
 	}
 	r.addChunk()
-	err := r.flush(ctx)
+	err := r.sender.flush(ctx)
 	w.retryAt = time.Now().Add(linger) // the stream's turn
 	r.wait(linger)
 	return err
@@ -71,12 +72,12 @@ func (r *stream) stepIncremental(ctx context.Context) error {
 
 // openWindow reads the next chunk, puts it off, or gives the request up.
 func (r *stream) openWindow(ctx context.Context, first core.Request[uint32]) error {
-	l := r.listing.Load().captured[first.Table]
+	l := r.tables.listing.Load().captured[first.Table]
 	if l == nil {
 		return r.giveUp(ctx, "its table is not captured")
 	}
 	isReady, err := r.awaitWriters(ctx, l.oid)
-	if _, isRead := r.read[l.oid]; isReady && isRead && !r.isRenamed(l) {
+	if _, isRead := r.tables.read[l.oid]; isReady && isRead && !r.tables.isRenamed(l) {
 		r.window.chunk, err = r.readChunk(ctx, l, first.Filter)
 	}
 	if refusal, is := errors.AsType[keyError](err); is {
@@ -90,17 +91,17 @@ func (r *stream) openWindow(ctx context.Context, first core.Request[uint32]) err
 	}
 	if r.window.chunk == nil {
 		r.window.retryAt = time.Now().Add(time.Second)
-		r.reportIncremental("waits for open transactions to end")
+		r.tables.reportIncremental("waits for open transactions to end")
 	}
 	return nil
 }
 
 func (r *stream) giveUp(ctx context.Context, cause string) error {
-	r.rejectSignal(r.at.Requests.Incremental[0].Signal, cause)
+	r.tables.rejectSignal(r.at.Requests.Incremental[0].Signal, cause)
 	r.at.Requests.EndFirst()
 	r.window = window{}
-	r.reportIncremental("")
-	return r.flush(ctx)
+	r.tables.reportIncremental("")
+	return r.sender.flush(ctx)
 }
 
 // awaitWriters reports whether queries see all streamed changes of a table. It waits only briefly.
@@ -134,11 +135,11 @@ func (r *stream) awaitWriters(ctx context.Context, table uint32) (areVisible boo
 // addChunk appends the events of the held chunk, and moves the request past it.
 func (r *stream) addChunk() {
 	q, w, c := &r.at.Requests, &r.window, r.window.chunk
-	values := r.sourceValues(r.server.Database.Text, time.Now().Truncate(time.Microsecond), 0)
+	values := r.sender.sourceValues(r.options.server.Database.Text, time.Now().Truncate(time.Microsecond), 0)
 	values[core.SourceSnapshot] = "incremental"
 	values[sourceTransaction] = nil
 	values[core.SourceSequence] = r.sequence(r.at.LSN)
-	w.rows += r.AddChunk(&c.Chunk, r.newSource(c.table, &values))
+	w.rows += r.events.AddChunk(&c.Chunk, r.sender.newSource(c.table, &values))
 	q.Border = c.border
 	q.End = c.end
 	w.chunk = nil
@@ -147,10 +148,10 @@ func (r *stream) addChunk() {
 		q.EndFirst()
 		*w = window{}
 	}
-	r.reportIncremental(text.Plural(w.rows, "row"))
+	r.tables.reportIncremental(text.Plural(w.rows, "row"))
 }
 
-func (s *source) reportIncremental(state string) {
+func (s *tableState) reportIncremental(state string) {
 	s.at.Requests.Report(s.task, state, func(oid uint32) string {
 		if t := s.listing.Load().all[oid]; t != nil {
 			return t.String()

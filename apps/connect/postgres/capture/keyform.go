@@ -70,7 +70,7 @@ func (o *options) keyForm(t *listed) uint32 {
 }
 
 // compareKeys reports a change after which a row's delete has another key than its older events.
-func (s *source) compareKeys(old, next layout, t *listed) {
+func (s *tableState) compareKeys(old, next layout, t *listed) {
 	isRelabeled := slices.ContainsFunc(t.attributes, func(a attribute) bool { return a.Key != "" && old.Enums[a.Type].isRenamed(a.labels) })
 	switch {
 	case isRelabeled, old.KeyForm != 0 && old.KeyForm != next.KeyForm:

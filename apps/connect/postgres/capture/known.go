@@ -11,7 +11,7 @@ import (
 
 // known is what the offset keeps of a table, since the catalog can lose it.
 type known struct {
-	// Name is the one whose topic gets its events. Only [source.moveTopic] follows a rename.
+	// Name is the one whose topic gets its events. Only [tableState.moveTopic] follows a rename.
 	Name string `json:"name"`
 	// Key has the columns of the primary key under REPLICA IDENTITY FULL, where the stream lacks it.
 	Key        []string `json:"key,omitempty"`
@@ -28,14 +28,14 @@ func (k known) equal(other known) bool {
 }
 
 // remember brings the position up to the latest listing, and reports whether that has changed it.
-func (s *source) remember() bool {
+func (s *tableState) remember() bool {
 	s.compareLayouts()
 	l := s.compared
 	if l == s.remembered {
 		return false
 	}
 	s.remembered = l
-	if s.behavior.reportsGaps || s.readsOnce {
+	if s.options.behavior.reportsGaps || s.readsOnce {
 		s.admit(l)
 	}
 	all := map[uint32]known{}
@@ -60,7 +60,7 @@ func (s *source) remember() bool {
 }
 
 // hasRows reports whether any of a table has been read.
-func (s *source) hasRows(oid uint32) bool {
+func (s *tableState) hasRows(oid uint32) bool {
 	_, isRead := s.read[oid]
 	return isRead || s.at.Border != nil && s.at.Border.Table == oid
 }
@@ -70,7 +70,7 @@ func (p *position) knownName(oid uint32) string {
 }
 
 // warnLeft notes that the topic of a table does not continue in a listing.
-func (s *source) warnLeft(oid uint32, l *listing) {
+func (s *tableState) warnLeft(oid uint32, l *listing) {
 	name := s.at.knownName(oid)
 	if s.readsOnce {
 		s.at.Former = withFormer(s.at.Former, formerTable{oid, name}, l)
@@ -104,25 +104,25 @@ func withRepeats(cause string, t *listed) string {
 
 // warnInsertsOnly notes that a table's updates are published from now on, and that it is not read
 // again.
-func (s *source) warnInsertsOnly(old membership, t *listed) {
+func (s *tableState) warnInsertsOnly(old membership, t *listed) {
 	if old < 0 && t.membership > 0 {
 		s.warnStale(t.String(), "updates and deletes have no events from before the connector saw its replica identity")
 	}
 }
 
 // warnStale notes that a table's topic may lack deletes.
-func (s *source) warnStale(table, cause string) {
+func (s *tableState) warnStale(table, cause string) {
 	s.task.Log.Warn("a topic may lack deletes, so copies can have rows that are gone", "table", table, "cause", cause)
 	s.noteStale(table, cause)
 }
 
-func (s *source) noteStale(table, cause string) {
+func (s *tableState) noteStale(table, cause string) {
 	s.at.Stale = core.AppendLatest(s.at.Stale, table+" ("+cause+")")
 	s.reportNotes()
 }
 
 // reportNotes puts the position's lists of tables in the status.
-func (s *source) reportNotes() {
+func (s *tableState) reportNotes() {
 	core.ReportNotes(s.task, "missing deletes", s.at.Stale, ": copies can have rows that are gone")
 	core.ReportNotes(s.task, "missing rows", s.at.Lacking, ": copies lack the rows that the partition had by then")
 	core.ReportNotes(s.task, "missing changes", s.at.Missed, ": a signal can read the present rows")
@@ -131,7 +131,7 @@ func (s *source) reportNotes() {
 }
 
 // reportFindings reports those of a table that still exists.
-func (s *source) reportFindings(t *table) {
+func (s *tableState) reportFindings(t *table) {
 	if s.listing.Load().all[t.oid] != nil {
 		s.found.Report(s.task, &t.Table)
 	}

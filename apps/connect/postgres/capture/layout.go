@@ -185,7 +185,7 @@ func (o *options) changeSince(old layout, t *listed, excluded exclusions) (chang
 
 // compareLayouts brings the position's layouts up to the latest listing. A table without one, as in
 // an older offset, counts as unchanged.
-func (s *source) compareLayouts() {
+func (s *tableState) compareLayouts() {
 	l := s.listing.Load()
 	if l == s.compared {
 		return
@@ -199,12 +199,12 @@ func (s *source) compareLayouts() {
 	}
 	for oid, t := range l.captured {
 		old, isKnown := s.at.Layouts[oid]
-		next := s.nextLayout(old, t)
-		switch change, filled := s.changeSince(old, t, next.Excluded); {
+		next := s.options.nextLayout(old, t)
+		switch change, filled := s.options.changeSince(old, t, next.Excluded); {
 		case !isKnown:
 		case change != "":
 			next.IsAltered = s.warnAltered(t, change) || next.IsAltered
-		case filled != "" && s.Bool("snapshot.added.defaults"):
+		case filled != "" && s.options.Bool("snapshot.added.defaults"):
 			next.IsAltered = s.warnAltered(t, filled+" was added with a default") || next.IsAltered
 		case filled != "": // instant in the source, so it must not pause the stream
 			s.noteAltered(t, filled+" was added with a default", "not read again without snapshot.added.defaults, so copies lack it in older rows")
@@ -217,16 +217,16 @@ func (s *source) compareLayouts() {
 }
 
 // warnAltered reports a change of columns, and returns whether the table is to be read again.
-func (s *source) warnAltered(t *listed, change string) (readsAgain bool) {
+func (s *tableState) warnAltered(t *listed, change string) (readsAgain bool) {
 	outcome := "not read again, so copies differ"
 	switch {
 	case !t.hasKey:
 		outcome += ": without a key, its rows would repeat"
-	case !readsAtFirst(s.Config):
-		outcome += ": snapshot.mode is " + s.Text("snapshot.mode")
-	case !s.isSnapshotted(t):
+	case !readsAtFirst(s.options.Config):
+		outcome += ": snapshot.mode is " + s.options.Text("snapshot.mode")
+	case !s.options.isSnapshotted(t):
 		outcome += ": snapshot.include.collection.list lacks it"
-	case !s.Bool("snapshot.altered.tables") && !s.Bool("snapshot.added.defaults"):
+	case !s.options.Bool("snapshot.altered.tables") && !s.options.Bool("snapshot.added.defaults"):
 		outcome += ": snapshot.altered.tables is false"
 	default:
 		outcome = "read again"
@@ -236,7 +236,7 @@ func (s *source) warnAltered(t *listed, change string) (readsAgain bool) {
 	return readsAgain
 }
 
-func (s *source) noteAltered(t *listed, change, outcome string) {
+func (s *tableState) noteAltered(t *listed, change, outcome string) {
 	s.task.Log.Warn("a change of columns has altered rows without events", "table", t.String(), "change", change, "outcome", outcome)
 	s.at.Altered = core.AppendLatest(s.at.Altered, t.String()+" ("+change+"; "+outcome+")")
 	s.reportNotes()
@@ -244,7 +244,7 @@ func (s *source) noteAltered(t *listed, change, outcome string) {
 
 // restartAltered makes a snapshot read the altered tables from their beginning. Each table that it
 // begins gets the layout of its listing, so that a later change is noticed.
-func (s *source) restartAltered(l *listing) {
+func (s *tableState) restartAltered(l *listing) {
 	s.compareLayouts()
 	s.at.Layouts = maps.Clone(s.at.Layouts)
 	for oid, t := range l.captured {
@@ -253,10 +253,10 @@ func (s *source) restartAltered(l *listing) {
 			continue
 		}
 		_, isRead := s.read[oid]
-		hasRows = hasRows || s.Overrides[t.String()] != "" // its query may never read a row that changes
+		hasRows = hasRows || s.options.Overrides[t.String()] != "" // its query may never read a row that changes
 		isPartial := hasRows && (!isRead || old.IsPartial)
 		kept := layout{Columns: old.Columns, Key: old.Key, Excluded: old.Excluded, IsReading: hasRows, IsPartial: isPartial}
-		s.at.Layouts[oid] = s.nextLayout(kept, t)
+		s.at.Layouts[oid] = s.options.nextLayout(kept, t)
 		if hasRows {
 			s.setRead(oid, t.membership)
 		}
@@ -268,7 +268,7 @@ func (s *source) restartAltered(l *listing) {
 }
 
 // endReading notes that a snapshot has read the last row of a table.
-func (s *source) endReading(oid uint32) {
+func (s *tableState) endReading(oid uint32) {
 	if l := s.at.Layouts[oid]; l.IsReading {
 		l.IsReading = false
 		l.IsPartial = false
@@ -276,7 +276,7 @@ func (s *source) endReading(oid uint32) {
 	}
 }
 
-func (s *source) setLayout(oid uint32, l layout) {
+func (s *tableState) setLayout(oid uint32, l layout) {
 	s.at.Layouts = maps.Clone(s.at.Layouts)
 	s.at.Layouts[oid] = l
 }

@@ -45,7 +45,7 @@ func (r *stream) applyMessage(ctx context.Context, m *message) error {
 	prefix := m.bytes(strings.IndexByte(m.rest, 0))
 	m.bytes(1)
 	content := m.bytes(int(m.number(4)))
-	switch t, from := &r.transaction, len(r.Records); {
+	switch t, from := &r.transaction, len(r.events.Records); {
 	case m.isShort || r.messages == nil:
 		return errMalformed
 	case !isTransactional:
@@ -53,7 +53,7 @@ func (r *stream) applyMessage(ctx context.Context, m *message) error {
 			return err
 		}
 		if lsn > r.at.LSN && (r.until == 0 || lsn <= r.until) {
-			t.source = r.sourceValues(r.server.Database.Text, time.Now(), 0)
+			t.source = r.sender.sourceValues(r.options.server.Database.Text, time.Now(), 0)
 			t.source[sourceTransaction] = nil
 			r.addMessage(prefix, content, lsn)
 		}
@@ -68,10 +68,11 @@ func (r *stream) applyMessage(ctx context.Context, m *message) error {
 }
 
 func (r *stream) addMessage(prefix, text string, lsn pglogrepl.LSN) {
-	if f := r.messages; r.prefixes.Allows(prefix) {
+	if f := r.messages; r.options.prefixes.Allows(prefix) {
 		content, _ := f.content.Decode(text)
-		r.Records = append(r.Records, connect.Record{Topic: r.Prefix + ".message", Key: core.StructData(f.key, prefix),
-			Value: core.StructData(f.value, cdc.Message, time.Now().UnixMilli(), r.sourceAt(f.origin, lsn), nil,
-				core.StructData(f.block, prefix, content).Value)})
+		r.events.Records = append(r.events.Records,
+			connect.Record{Topic: r.options.Prefix + ".message", Key: core.StructData(f.key, prefix),
+				Value: core.StructData(f.value, cdc.Message, time.Now().UnixMilli(), r.sourceAt(f.origin, lsn), nil,
+					core.StructData(f.block, prefix, content).Value)})
 	}
 }

@@ -54,18 +54,18 @@ func (s *source) readQuery(ctx context.Context, n *snapshot, l *listed, query st
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	rows := n.conn.PgConn().ExecParams(ctx, statement, nil, nil, nil, nil)
-	row, source := make([]cell, len(t.columns)), s.newSource(t, &n.source)
+	row, source := make([]cell, len(t.columns)), s.sender.newSource(t, &n.source)
 	for isFirst := true; rows.NextRow(); isFirst = false {
 		if isFirst {
 			n.MarkTableEnd()
 		}
-		if s.IsFull() {
+		if s.events.IsFull() {
 			if err := s.flushRows(ctx, n, progress); err != nil {
 				return err
 			}
 		}
-		s.CopyRow(row, rows.Values())
-		n.NoteRow(s.Add(&t.Table, "r", nil, row, source), isFirst)
+		s.events.CopyRow(row, rows.Values())
+		n.NoteRow(s.events.Add(&t.Table, "r", nil, row, source), isFirst)
 	}
 	if _, err := rows.Close(); err != nil {
 		return err

@@ -57,7 +57,7 @@ func (l *listed) arrivalSince(old known) (cause string, isRewritten bool) {
 }
 
 // compareParts reports the rows that partitions have taken away or brought without events.
-func (s *source) compareParts(old known, t *listed) {
+func (s *tableState) compareParts(old known, t *listed) {
 	isGone := func(file uint32) bool {
 		_, exists := slices.BinarySearch(t.files, file)
 		return !exists
@@ -83,8 +83,8 @@ func (s *source) compareParts(old known, t *listed) {
 // first change, pgoutput describes its table and then itself.
 func (r *stream) followPart(ctx context.Context, t *table) error {
 	isListed := func() bool {
-		p := r.remembered.all[r.described]
-		table := r.remembered.all[t.oid]
+		p := r.tables.remembered.all[r.described]
+		table := r.tables.remembered.all[t.oid]
 		return table == nil || p != nil && slices.Contains(p.names, table.String())
 	}
 	if r.described == 0 || r.described == t.oid || isListed() {
@@ -92,7 +92,7 @@ func (r *stream) followPart(ctx context.Context, t *table) error {
 	}
 	err := r.awaitListing(ctx)
 	if err == nil && !isListed() {
-		r.warnStale(t.String(), partGoneCause)
+		r.tables.warnStale(t.String(), partGoneCause)
 	}
 	return err
 }

@@ -34,32 +34,32 @@ func (h horizon) has(transaction uint32) bool {
 // from what the position knows, it first waits for a listing that shows the outcome.
 func (r *stream) describe(ctx context.Context, described pglogrepl.RelationMessage) (*table, error) {
 	oid := described.RelationID
-	r.remember()
+	r.tables.remember()
 	if hasTopic, err := r.followName(ctx, &described); !hasTopic {
 		return nil, err
 	}
 	t, err := r.db.describe(ctx, &described, r.at.Known[oid], r.at.Layouts[oid].Excluded)
-	if err != nil || r.unknownColumn(t) == "" {
+	if err != nil || r.tables.unknownColumn(t) == "" {
 		return t, err
 	}
 	if err := r.awaitListing(ctx); err != nil {
 		return nil, err
 	}
-	now := r.remembered.captured[oid]
+	now := r.tables.remembered.captured[oid]
 	t, err = r.db.describe(ctx, &described, r.at.Known[oid], r.at.Layouts[oid].Excluded)
 	if err != nil || now == nil {
 		return t, err
 	}
-	if name := r.unknownColumn(t); name != "" {
+	if name := r.tables.unknownColumn(t); name != "" {
 		l := r.at.Layouts[oid]
-		l.IsAltered = r.warnAltered(now, name+" was altered right after it was written")
-		r.setLayout(oid, l)
+		l.IsAltered = r.tables.warnAltered(now, name+" was altered right after it was written")
+		r.tables.setLayout(oid, l)
 	}
 	return t, nil
 }
 
 // unknownColumn names a field that the table's layout lacks, unless it is to be read again anyway.
-func (s *source) unknownColumn(t *table) string {
+func (s *tableState) unknownColumn(t *table) string {
 	l, isKnown := s.at.Layouts[t.oid]
 	now := s.compared.captured[t.oid]
 	if !isKnown || l.IsAltered || now == nil {
@@ -83,13 +83,13 @@ func (s *source) unknownColumn(t *table) string {
 func (r *stream) awaitListing(ctx context.Context) error {
 	const patience = 30 * time.Second
 	for began := time.Now(); time.Since(began) < patience; {
-		if l := r.listing.Load(); l.horizon.has(r.transaction.id) || l.began.Sub(began) > 2*time.Second {
+		if l := r.tables.listing.Load(); l.horizon.has(r.transaction.id) || l.began.Sub(began) > 2*time.Second {
 			break
 		}
 		if !delay.For(ctx, linger) {
 			return context.Cause(ctx)
 		}
 	}
-	r.remember()
+	r.tables.remember()
 	return nil
 }

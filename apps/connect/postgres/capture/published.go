@@ -72,7 +72,7 @@ func (p published) isRevised(name string, now published) bool {
 }
 
 // isInterrupted reports whether changes of a table may have gone unpublished since it was read.
-func (s *source) isInterrupted(t *listed, l *listing) bool {
+func (s *tableState) isInterrupted(t *listed, l *listing) bool {
 	then := s.at.Published
 	if then.isRevised(t.publication, l.published) {
 		return true
@@ -83,7 +83,7 @@ func (s *source) isInterrupted(t *listed, l *listing) bool {
 
 // followPublished takes over the changes in a listing that leave no gap: further routes, and a new
 // owner. An owner explains a new version only if this task has seen the old one, a moment before.
-func (s *source) followPublished(l *listing) {
+func (s *tableState) followPublished(l *listing) {
 	before := s.followed
 	if before == l {
 		return

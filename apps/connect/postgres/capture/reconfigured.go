@@ -17,11 +17,11 @@ type usedSettings struct {
 }
 
 // compareSettings reports new settings under which events do not continue the earlier ones.
-func (s *source) compareSettings() {
+func (s *tableState) compareSettings() {
 	const all = "all tables"
-	old, now := s.at.Settings, usedSettings{Skipped: s.Skipped,
-		Transforms:   max(checksum(s.Below("transforms"), s.Below("predicates")), 1),
-		KeyConverter: max(checksum(s.Text("key.converter"), s.Text("key.converter.schemas.enable")), 1)}
+	old, now := s.at.Settings, usedSettings{Skipped: s.options.Skipped,
+		Transforms:   max(checksum(s.options.Below("transforms"), s.options.Below("predicates")), 1),
+		KeyConverter: max(checksum(s.options.Text("key.converter"), s.options.Text("key.converter.schemas.enable")), 1)}
 	s.at.Settings = now
 	if old.Transforms == 0 {
 		return
@@ -33,7 +33,7 @@ func (s *source) compareSettings() {
 		s.warnStale(all, "key.converter has changed, so tombstones miss older records, and a key that is no struct moves")
 	}
 	if strings.ContainsFunc("cud", func(op rune) bool {
-		return strings.ContainsRune(old.Skipped, op) && !s.Skips(string(op))
+		return strings.ContainsRune(old.Skipped, op) && !s.options.Skips(string(op))
 	}) {
 		s.warnStale(all, "skipped.operations was "+old.Skipped)
 	}

@@ -8,13 +8,13 @@ import (
 )
 
 // isRenamed reports whether a table has been read under another name than it has now.
-func (s *source) isRenamed(t *listed) bool {
+func (s *tableState) isRenamed(t *listed) bool {
 	k, isKnown := s.at.Known[t.oid]
 	return isKnown && s.hasRows(t.oid) && k.Name != t.String()
 }
 
 // takeNames gives the tables the names under which a snapshot reads them.
-func (s *source) takeNames(l *listing) {
+func (s *tableState) takeNames(l *listing) {
 	s.remember()
 	s.at.Known = maps.Clone(s.at.Known)
 	for oid, t := range l.captured {
@@ -30,7 +30,7 @@ func (s *source) takeNames(l *listing) {
 
 // moveTopic sends a renamed table to the topic of its new name. With snapshot.after.gaps it is read
 // again. Its changes until then go there too, unless it has no key: the reading would repeat those.
-func (s *source) moveTopic(t *listed) {
+func (s *tableState) moveTopic(t *listed) {
 	k, l := s.at.Known[t.oid], s.at.Layouts[t.oid]
 	s.warnStale(k.Name, withRepeats("renamed", t))
 	switch {
@@ -51,7 +51,7 @@ func (s *source) moveTopic(t *listed) {
 }
 
 // forget makes a table unread.
-func (s *source) forget(oid uint32) {
+func (s *tableState) forget(oid uint32) {
 	delete(s.read, oid)
 	s.at.Tables = nil
 	if s.at.Border != nil && s.at.Border.Table == oid {
@@ -64,26 +64,27 @@ func (s *source) forget(oid uint32) {
 func (r *stream) followName(ctx context.Context, described *pglogrepl.RelationMessage) (hasTopic bool, err error) {
 	oid := described.RelationID
 	if k, isKnown := r.at.Known[oid]; !isKnown || k.Name == described.Namespace+"."+described.RelationName {
-		return r.captures(described.Namespace, described.RelationName), nil
+		return r.options.captures(described.Namespace, described.RelationName), nil
 	}
 	if err := r.awaitListing(ctx); err != nil {
 		return false, err
 	}
-	now := r.remembered.captured[oid]
+	now := r.tables.remembered.captured[oid]
 	if now == nil {
-		r.warnLeft(oid, r.remembered)
-		r.forget(oid)
+		r.tables.warnLeft(oid, r.tables.remembered)
+		r.tables.forget(oid)
 		return false, nil
 	}
-	if r.readsOnce && !r.captures(described.Namespace, described.RelationName) && r.isSuccessor(now) {
+	if r.tables.readsOnce && !r.options.captures(described.Namespace, described.RelationName) &&
+		r.tables.isSuccessor(now) {
 		// A migration has copied the rows of the table that this one replaces.
-		r.warnMissed(now.String(), "its changes under the name "+described.Namespace+"."+described.RelationName)
+		r.tables.warnMissed(now.String(), "its changes under the name "+described.Namespace+"."+described.RelationName)
 		return false, nil
 	}
-	if r.isRenamed(now) {
-		r.moveTopic(now)
+	if r.tables.isRenamed(now) {
+		r.tables.moveTopic(now)
 	}
 	described.Namespace = now.schema
 	described.RelationName = now.name
-	return r.hasRows(oid), nil
+	return r.tables.hasRows(oid), nil
 }

@@ -81,7 +81,7 @@ func (s *source) continueBorder(t *table, l *listed) *border {
 			return new(*old)
 		}
 		s.task.Log.Warn("a table is read from its beginning, because its key has changed", "table", t.String())
-		s.noteStale(t.String(), "read again with another key")
+		s.tables.noteStale(t.String(), "read again with another key")
 	}
 	s.at.Border = nil
 	return b
@@ -90,16 +90,16 @@ func (s *source) continueBorder(t *table, l *listed) *border {
 // beginTable locks a table for a snapshot, and returns it with its size.
 func (s *source) beginTable(ctx context.Context, n *snapshot, l *listed, progress string) (*table, int64, error) {
 	s.task.Report("snapshot", progress)
-	t, bytes, err := n.lock(ctx, l, s.at.Layouts[l.oid].Excluded, s.Bool("snapshot.generated.columns"))
+	t, bytes, err := n.lock(ctx, l, s.at.Layouts[l.oid].Excluded, s.options.Bool("snapshot.generated.columns"))
 	if err == nil {
-		s.reportFindings(t)
+		s.tables.reportFindings(t)
 	}
 	return t, bytes, err
 }
 
 func (s *source) readTable(ctx context.Context, n *snapshot, l *listed, progress string) error {
 	const smallBytes = 256 << 10
-	if query := s.Overrides[l.String()]; query != "" {
+	if query := s.options.Overrides[l.String()]; query != "" {
 		return s.readQuery(ctx, n, l, query)
 	}
 	t, bytes, err := s.beginTable(ctx, n, l, progress)
@@ -112,7 +112,7 @@ func (s *source) readTable(ctx context.Context, n *snapshot, l *listed, progress
 	defer cancel()
 	rows := n.conn.PgConn().ExecParams(ctx, selectRows(t, l, b, isSorted), parameters(b.Last), nil, nil, nil)
 	keyColumns, _ := b.find(t)
-	row, source, skip := make([]cell, len(t.columns)), s.newSource(t, &n.source), b.Ties
+	row, source, skip := make([]cell, len(t.columns)), s.sender.newSource(t, &n.source), b.Ties
 	for count := 0; rows.NextRow(); count++ {
 		values := rows.Values()
 		if skip > 0 && string(values[len(row)]) == b.Last[0] {
@@ -123,7 +123,7 @@ func (s *source) readTable(ctx context.Context, n *snapshot, l *listed, progress
 		if count == 0 {
 			n.MarkTableEnd()
 		}
-		if s.IsFull() && (isSorted || count == 0) {
+		if s.events.IsFull() && (isSorted || count == 0) {
 			if count > 0 {
 				s.at.Border = b.after(row, keyColumns)
 			}
@@ -131,11 +131,11 @@ func (s *source) readTable(ctx context.Context, n *snapshot, l *listed, progress
 				return err
 			}
 		}
-		s.CopyRow(row, values)
+		s.events.CopyRow(row, values)
 		if len(values) > len(row) {
 			b.count(values[len(row)])
 		}
-		n.NoteRow(s.Add(&t.Table, "r", nil, row, source), count == 0)
+		n.NoteRow(s.events.Add(&t.Table, "r", nil, row, source), count == 0)
 	}
 	if _, err := rows.Close(); err != nil {
 		return err
@@ -148,5 +148,5 @@ func (n *snapshot) unlock(ctx context.Context) error { return n.exec(ctx, "ROLLB
 
 func (s *source) flushRows(ctx context.Context, n *snapshot, progress string) error {
 	s.task.Report("snapshot", progress+", "+text.Plural(n.Rows, "row"))
-	return s.flush(ctx)
+	return s.sender.flush(ctx)
 }

@@ -20,7 +20,7 @@ func (r *stream) receiveSignal(ctx context.Context, insert message) error {
 	insert.bytes(1)
 	row := insert.row(nil)
 	if len(row) < 3 {
-		r.rejectSignal("all signals", "the signal table needs the columns id, type and data, in this order")
+		r.tables.rejectSignal("all signals", "the signal table needs the columns id, type and data, in this order")
 		return nil
 	}
 	signal := core.NewSignal(row[0].Text, row[1].Text, row[2].Text)
@@ -29,18 +29,18 @@ func (r *stream) receiveSignal(ctx context.Context, insert message) error {
 			return err
 		}
 	}
-	dropsChunk, err := r.at.Requests.Obey(signal, r.listing.Load().named(), r.task.Log.With("lsn", r.at.LSN))
+	dropsChunk, err := r.at.Requests.Obey(signal, r.tables.listing.Load().named(), r.task.Log.With("lsn", r.at.LSN))
 	if dropsChunk {
 		r.window = window{}
 	}
 	if err != nil {
-		r.rejectSignal(signal.ID, err.Error())
+		r.tables.rejectSignal(signal.ID, err.Error())
 	}
-	r.reportIncremental("")
+	r.tables.reportIncremental("")
 	return nil
 }
 
-func (s *source) rejectSignal(id, cause string) {
+func (s *tableState) rejectSignal(id, cause string) {
 	s.at.Rejected = core.RejectSignal(s.task, s.at.Rejected, id, cause)
 }
 
@@ -71,12 +71,12 @@ func (s *source) readRequested(ctx context.Context, n *snapshot) error {
 		first := q.Blocking[0]
 		l := n.listing.captured[first.Table]
 		if l == nil {
-			s.rejectSignal(first.Signal, "its table is not captured")
+			s.tables.rejectSignal(first.Signal, "its table is not captured")
 			continue
 		}
-		err := s.readQuery(ctx, n, l, cmp.Or(first.Filter, s.Overrides[l.String()]))
+		err := s.readQuery(ctx, n, l, cmp.Or(first.Filter, s.options.Overrides[l.String()]))
 		if fault := requestFault(err); fault != "" {
-			s.rejectSignal(first.Signal, l.String()+": "+fault)
+			s.tables.rejectSignal(first.Signal, l.String()+": "+fault)
 			err = n.unlock(ctx)
 		}
 		if err != nil {

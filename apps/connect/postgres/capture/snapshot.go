@@ -37,20 +37,20 @@ type snapshot struct {
 // it.
 func (s *source) beginSnapshot(ctx context.Context, l *listing, isTemporary bool, patience time.Duration) (*snapshot, error) {
 	s.task.Report("snapshot", "waits for open transactions to end")
-	r, err := s.dialReplication(ctx, s.application())
+	r, err := s.options.dialReplication(ctx, s.options.application())
 	if err != nil {
 		return nil, err
 	}
 	defer r.close()
-	name := s.slot
+	name := s.options.slot
 	if isTemporary {
-		name = fmt.Sprintf("%.40s_%.12s", s.slot, strings.ToLower(rand.Text()))
+		name = fmt.Sprintf("%.40s_%.12s", s.options.slot, strings.ToLower(rand.Text()))
 	}
 	lsn, exported, err := r.createSlot(ctx, name, isTemporary, patience)
 	if err != nil {
 		return nil, err
 	}
-	d, err := s.connect(ctx, s.application())
+	d, err := s.options.connect(ctx, s.options.application())
 	if err != nil {
 		return nil, err
 	}
@@ -66,9 +66,9 @@ func (s *source) beginSnapshot(ctx context.Context, l *listing, isTemporary bool
 		return nil, err
 	}
 	n := &snapshot{database: d, lsn: lsn, listing: l, newest: newest}
-	n.source = s.sourceValues(s.server.Database.Text, time.Now().Truncate(time.Microsecond), next)
+	n.source = s.sender.sourceValues(s.options.server.Database.Text, time.Now().Truncate(time.Microsecond), next)
 	n.source[core.SourceSequence] = fmt.Sprintf(`[null,"%d"]`, uint64(lsn))
-	n.KeepsFirstMark = s.behavior.keepsFirstMark
+	n.KeepsFirstMark = s.options.behavior.keepsFirstMark
 	n.source[core.SourceSnapshot] = "true"
 	n.source[sourceLSN] = int64(lsn)
 	return n, nil
@@ -77,7 +77,7 @@ func (s *source) beginSnapshot(ctx context.Context, l *listing, isTemporary bool
 // readSnapshot brings the rows that have been read up to a snapshot, and then reads the others in
 // it.
 func (s *source) readSnapshot(ctx context.Context, n *snapshot) error {
-	if s.at.LSN < n.lsn && (len(s.read) > 0 || s.at.Border != nil) {
+	if s.at.LSN < n.lsn && (len(s.tables.read) > 0 || s.at.Border != nil) {
 		s.task.Report("snapshot", "waits for the changes before it")
 		if err := s.catchUp(ctx, n); err != nil {
 			return err
@@ -87,8 +87,8 @@ func (s *source) readSnapshot(ctx context.Context, n *snapshot) error {
 		s.at.LSN = n.lsn
 		s.at.History = history{}
 	}
-	s.noteNewest(n.newest)
-	unread := s.unread(n.listing)
+	s.tables.noteNewest(n.newest)
+	unread := s.tables.unread(n.listing)
 	s.at.IsSnapshot = true
 	for i, l := range unread {
 		progress := fmt.Sprintf("%s, table %d of %d", text.Escape(l.String()), i+1, len(unread))
@@ -96,17 +96,17 @@ func (s *source) readSnapshot(ctx context.Context, n *snapshot) error {
 			return fmt.Errorf("%s cannot be read: %w", l, withRemedy(err))
 		}
 		s.at.Border = nil
-		s.setRead(l.oid, l.membership)
-		s.endReading(l.oid)
+		s.tables.setRead(l.oid, l.membership)
+		s.tables.endReading(l.oid)
 	}
 	if err := s.readRequested(ctx, n); err != nil {
 		return err
 	}
 	n.MarkLast("last")
 	s.at.IsSnapshot = false
-	s.at.IsFinal = s.Text("snapshot.mode") == "initial_only"
+	s.at.IsFinal = s.options.Text("snapshot.mode") == "initial_only"
 	s.task.Report("snapshot", "")
-	return s.flush(ctx)
+	return s.sender.flush(ctx)
 }
 
 // continues reports whether the topic of a table is complete although its membership has changed.
@@ -117,14 +117,14 @@ func continues(old membership, l *listed) bool {
 }
 
 // isComplete reports whether all changes of a table have been published since it was read.
-func (s *source) isComplete(oid uint32, old membership, l *listing) bool {
+func (s *tableState) isComplete(oid uint32, old membership, l *listing) bool {
 	t := l.captured[oid]
 	return t != nil && continues(old, t) && !s.isInterrupted(t, l)
 }
 
 // unread forgets the tables that are not captured or not complete any more, and returns those to
 // read. One that has been read in part is the first.
-func (s *source) unread(l *listing) (tables []*listed) {
+func (s *tableState) unread(l *listing) (tables []*listed) {
 	s.takeNames(l)
 	maps.DeleteFunc(s.read, func(oid uint32, m membership) bool {
 		hasJoined := l.captured[oid] == nil && s.compared.captured[oid] != nil // after the listing
@@ -153,7 +153,7 @@ func (s *source) unread(l *listing) (tables []*listed) {
 	}
 	s.at.Published = l.published
 	s.restartAltered(l)
-	for _, t := range s.snapshotOrder(l) {
+	for _, t := range s.options.snapshotOrder(l) {
 		if _, isRead := s.read[t.oid]; isRead && !s.at.Layouts[t.oid].IsReading {
 			s.setRead(t.oid, t.membership)
 		} else if s.at.Border != nil && s.at.Border.Table == t.oid {

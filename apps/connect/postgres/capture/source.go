@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"maps"
-	"sync/atomic"
 	"time"
 
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
@@ -16,47 +14,20 @@ import (
 
 // source has one goroutine that makes the batches, and one that watches the tables.
 type source struct {
-	*options
-	*core.Events
-	*core.Feed
-	task        *connect.SourceTask
-	db          *database
-	publication *publication
+	options *options
+	task    *connect.SourceTask
+	db      *database
+	events  *core.Events
+	feed    *core.Feed
+	// at is the position after the records so far.
+	at *position
 
-	// at is the position after the records so far. read has its tables: [source.setRead] changes it.
-	at   position
-	read map[uint32]membership
-	// rereadsAll is set until snapshot.mode=always has begun its snapshot.
-	rereadsAll bool
-	// readsOnce is set without snapshot.after.gaps.
-	readsOnce bool
-	// firstTables has those that the position has begun with, if this task has begun it.
-	firstTables map[uint32]*listed
-	early       comparison
-	// truncates counts those that were skipped.
-	truncates int
-	// found has the subjects of the findings so far, by detail.
-	found core.Findings
+	tables   *tableState
+	early    *comparison
+	sender   *sender
+	feedback feedback
 	// inherited is nil unless the task has begun with an offset of Debezium.
 	inherited connect.Fields
-	// renamedExclusions is the detail "still excluded".
-	renamedExclusions string
-
-	listing atomic.Pointer[listing]
-	// remembered is the listing that the position knows.
-	remembered *listing
-	// compared is the listing that the position's layouts know.
-	compared *listing
-	// followed is the listing that [source.followPublished] has seen last.
-	followed *listing
-	// confirmed is the LSN of the last offset that is durable. The slot never gets a later one.
-	confirmed atomic.Uint64
-	// holdback belongs to the goroutine that sends the current stream's status.
-	holdback holdback
-	// isProven is set once the server's log is known to have the position's [history].
-	isProven atomic.Bool
-	// isFinal is set when the last offset of snapshot.mode=initial_only is durable.
-	isFinal atomic.Bool
 }
 
 func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
@@ -64,11 +35,10 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &source{options: o, Events: core.NewEvents(o.Options, "postgresql"), task: t, read: map[uint32]membership{},
-		found: core.Findings{}}
-	s.early = comparison{source: s, writers: map[uint32][]string{}}
-	if stored := t.Position(s.partition()); stored != nil {
-		s.at, s.read, err = parsePosition(stored)
+	s := &source{options: o, events: core.NewEvents(o.Options, "postgresql"), task: t, at: &position{}}
+	s.tables = &tableState{options: o, task: t, at: s.at, read: map[uint32]membership{}, found: core.Findings{}}
+	if stored := t.Position(o.partition()); stored != nil {
+		*s.at, s.tables.read, err = parsePosition(stored)
 		if err != nil {
 			return nil, err
 		}
@@ -76,24 +46,27 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 			s.inherited = stored
 		}
 	} else if len(t.Offsets) > 0 {
-		s.warnStale("all tables", "a new topic.prefix begins without the offset, and "+keylessRepeat)
+		s.tables.warnStale("all tables", "a new topic.prefix begins without the offset, and "+keylessRepeat)
 	}
-	s.chooseGapRule()
+	s.tables.chooseGapRule()
 	s.db, err = o.connect(ctx, o.application())
 	if err != nil {
 		return nil, err
 	}
-	s.Feed = core.NewFeed(ctx)
+	s.feed = core.NewFeed(ctx)
+	s.early = &comparison{options: o, task: t, db: s.db, events: s.events, at: s.at, tables: s.tables,
+		writers: map[uint32][]string{}}
+	s.sender = &sender{options: o, events: s.events, feed: s.feed, at: s.at, tables: s.tables, early: s.early}
 	if o.Text("snapshot.mode") == "initial_only" && s.at.LSN != 0 && !s.at.IsSnapshot {
-		s.publication, err = s.db.findPublication(ctx)
-		s.isFinal.Store(s.at.IsFinal && err == nil)
-		s.End(io.EOF)
+		s.tables.publication, err = s.db.findPublication(ctx)
+		s.sender.isFinal.Store(s.at.IsFinal && err == nil)
+		s.feed.End(io.EOF)
 		return s, nil
 	}
-	s.reportNotes()
+	s.tables.reportNotes()
 	begin, err := s.prepare(ctx)
 	if err != nil {
-		s.End(err)
+		s.feed.End(err)
 		s.db.close()
 		return nil, err
 	}
@@ -101,31 +74,16 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 	return s, nil
 }
 
-func (s *source) partition() connect.Fields { return connect.Fields{"server": s.Prefix} }
+func (o *options) partition() connect.Fields { return connect.Fields{"server": o.Prefix} }
 
-func (s *source) setRead(table uint32, m membership) {
-	s.read[table] = m
-	s.at.Tables = nil
-}
-
-// isCurrent reports whether just the captured tables have been read.
-func (s *source) isCurrent(l *listing) bool {
-	s.compareLayouts()
-	s.followPublished(l)
-	s.passGaps(l)
-	s.admit(s.compared)
-	return !s.at.IsSnapshot && !s.rereadsAll && len(s.at.Requests.Blocking) == 0 &&
-		maps.EqualFunc(s.read, l.captured, func(m membership, t *listed) bool {
-			return m == t.membership && !s.isRenamed(t) && !s.isInterrupted(t, l) && !s.at.Layouts[t.oid].IsAltered
-		})
-}
+func (s *source) Poll(ctx context.Context) (connect.Batch, error) { return s.feed.Poll(ctx) }
 
 // run alternates between snapshots and the stream.
 func (s *source) run(ctx context.Context, next *snapshot) error {
 	const patienceMin, patienceMax = 2 * time.Second, 10 * time.Minute
 	for patience := patienceMin; ; next = nil {
 		var err error
-		if l := s.listing.Load(); next == nil && !s.isCurrent(l) {
+		if l := s.tables.listing.Load(); next == nil && !s.tables.isCurrent(l) {
 			next, err = s.beginSnapshot(ctx, l, true, patience)
 		}
 		var pause time.Duration
@@ -133,7 +91,7 @@ func (s *source) run(ctx context.Context, next *snapshot) error {
 		case postgres.SQLState(err) == lockTimeout: // the stream should not wait for a long transaction
 			s.task.Report("snapshot", "waits for open transactions to end")
 			pause, patience = 2*patience, min(2*patience, patienceMax)
-			if len(s.read) == 0 {
+			if len(s.tables.read) == 0 {
 				continue
 			}
 		case next != nil:
@@ -160,24 +118,10 @@ func (s *source) run(ctx context.Context, next *snapshot) error {
 	}
 }
 
-// flush hands the records so far to Poll, with the position after them.
-func (s *source) flush(ctx context.Context) error {
-	s.remember()
-	if err := s.early.correctEarlyInserts(ctx); err != nil {
-		return err
-	}
-	lsn, isFinal := uint64(s.at.LSN), s.at.IsFinal
-	offsets := []connect.Offset{{Partition: s.partition(), Position: s.at.fields(s.read)}}
-	return s.Send(ctx, s.Events, offsets, func() {
-		s.confirmed.Store(lsn)
-		s.isFinal.Store(isFinal)
-	})
-}
-
 func (s *source) Close() error {
-	s.Stop()
+	s.feed.Stop()
 	defer s.db.close()
-	if s.isFinal.Load() && s.publication.isOurs {
+	if s.sender.isFinal.Load() && s.tables.publication.isOurs {
 		return s.db.dropOwn(context.Background())
 	}
 	return nil

@@ -13,14 +13,14 @@ import (
 func (s *source) launch(begin func() (*snapshot, error)) {
 	const slotWait = 2 * time.Second
 	begun := make(chan struct{})
-	s.Spawn(func() error {
+	s.feed.Spawn(func() error {
 		first, err := begin()
 		close(begun)
 		if err != nil {
 			return err
 		}
-		s.Spawn(func() error { return s.watch(s.Life) })
-		return s.run(s.Life, first)
+		s.feed.Spawn(func() error { return s.watch(s.feed.Life) })
+		return s.run(s.feed.Life, first)
 	})
 	select {
 	case <-begun:
@@ -39,40 +39,40 @@ func (s *source) prepare(ctx context.Context) (begin func() (*snapshot, error), 
 	if err := s.db.setIdentities(ctx); err != nil {
 		return nil, err
 	}
-	if err := s.db.createPublication(ctx, s.publication); err != nil {
+	if err := s.db.createPublication(ctx, s.tables.publication); err != nil {
 		return nil, err
 	}
-	begun := slices.Collect(maps.Keys(s.read))
+	begun := slices.Collect(maps.Keys(s.tables.read))
 	if s.at.Border != nil {
 		begun = append(begun, s.at.Border.Table)
 	}
-	l, err := s.db.list(ctx, s.publication, true, begun...)
+	l, err := s.db.list(ctx, s.tables.publication, true, begun...)
 	if err != nil {
 		return nil, err
 	}
-	s.share(l)
-	s.compareSettings()
-	s.at.compareLists(s.options, l, s.hasRows)
+	s.tables.share(l)
+	s.tables.compareSettings()
+	s.at.compareLists(s.options, l, s.tables.hasRows)
 	isNew := s.at.LSN == 0
-	s.confirmed.Store(uint64(s.at.LSN))
-	s.rereadsAll = !isNew && !s.at.IsSnapshot && s.Text("snapshot.mode") == "always"
-	if s.rereadsAll {
+	s.sender.confirmed.Store(uint64(s.at.LSN))
+	s.tables.rereadsAll = !isNew && !s.at.IsSnapshot && s.options.Text("snapshot.mode") == "always"
+	if s.tables.rereadsAll {
 		s.task.Report("read again", "snapshot.mode is always; "+keylessRepeat)
 	}
 	if isNew || s.at.Tables == nil {
-		s.firstTables = l.captured
+		s.tables.firstTables = l.captured
 	}
 	countsAsRead := !isNew && s.at.Tables == nil
 	for _, t := range l.captured {
-		if countsAsRead || isNew && !s.isSnapshotted(t) {
-			s.setRead(t.oid, t.membership)
+		if countsAsRead || (isNew && !s.options.isSnapshotted(t)) {
+			s.tables.setRead(t.oid, t.membership)
 		}
 	}
-	s.usePublication(l)
+	s.tables.usePublication(l)
 	s.at.Database = s.db.identity
-	s.at.Slot = s.slot
+	s.at.Slot = s.options.slot
 	if isNew {
-		s.at.IsSnapshot = readsAtFirst(s.Config)
+		s.at.IsSnapshot = readsAtFirst(s.options.Config)
 		s.at.LSN = state.confirmed
 	}
 	if state.exists && len(s.task.Offsets) == 0 {
@@ -80,10 +80,10 @@ func (s *source) prepare(ctx context.Context) (begin func() (*snapshot, error), 
 	} else if !isNew {
 		s.inheritSnapshots(l)
 	}
-	s.reportIncremental("")
+	s.tables.reportIncremental("")
 	return func() (first *snapshot, err error) {
-		if !state.exists || s.publication.isMissing {
-			first, err = s.beginSnapshot(s.Life, l, state.exists, 0)
+		if !state.exists || s.tables.publication.isMissing {
+			first, err = s.beginSnapshot(s.feed.Life, l, state.exists, 0)
 		}
 		if first != nil {
 			s.at.LSN = first.lsn
@@ -98,30 +98,30 @@ func (s *source) resume(ctx context.Context) (state slot, err error) {
 	if err := s.db.endEarlierSessions(ctx); err != nil {
 		return state, err
 	}
-	s.publication, err = s.db.findPublication(ctx)
+	s.tables.publication, err = s.db.findPublication(ctx)
 	if err != nil {
 		return state, err
 	}
 	state, err = s.db.readSlot(ctx)
 	if err == nil {
-		err = errors.Join(s.db.checkOwner(state, s.publication), s.db.checkFailover(state))
+		err = errors.Join(s.db.checkOwner(state, s.tables.publication), s.db.checkFailover(state))
 	}
 	if err != nil {
 		return state, err
 	}
 	s.catchUpWithSlot(state)
-	if gap := s.db.gap(&s.at, state, s.publication); gap != "" && s.at.LSN != 0 {
-		if s.Text("snapshot.mode") != "when_needed" {
-			return state, gapError(s.connector, gap)
+	if gap := s.db.gap(s.at, state, s.tables.publication); gap != "" && s.at.LSN != 0 {
+		if s.options.Text("snapshot.mode") != "when_needed" {
+			return state, gapError(s.options.connector, gap)
 		}
 		s.task.Log.Warn("all tables are read again, and deletes since the offset are missing", "cause", gap, "outcome", keylessRepeat)
 		s.task.Report("read again", gap+"; "+keylessRepeat)
 		if s.at.Database != s.db.identity {
 			s.at.Layouts = nil // its tables have other OIDs
 		}
-		s.at = position{Stale: s.at.Stale, Missed: s.at.Missed, ReadsOnce: s.at.ReadsOnce, Layouts: s.at.Layouts}
-		s.noteStale("all tables", "read again after a gap")
-		clear(s.read)
+		*s.at = position{Stale: s.at.Stale, Missed: s.at.Missed, ReadsOnce: s.at.ReadsOnce, Layouts: s.at.Layouts}
+		s.tables.noteStale("all tables", "read again after a gap")
+		clear(s.tables.read)
 	}
 	if state.isLost {
 		return slot{}, s.db.dropSlot(ctx)
@@ -130,7 +130,7 @@ func (s *source) resume(ctx context.Context) (state slot, err error) {
 }
 
 // usePublication fits the position to the publication, which can be another than before.
-func (s *source) usePublication(l *listing) {
+func (s *tableState) usePublication(l *listing) {
 	if s.at.Newest == 0 || !s.streamsNewTables() {
 		s.noteNewest(l.newest())
 	}

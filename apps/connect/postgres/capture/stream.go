@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pglogrepl"
@@ -15,6 +16,7 @@ import (
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/postgres"
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 const (
@@ -31,8 +33,17 @@ const (
 
 // stream reads the slot from the source's position.
 type stream struct {
-	*source
-	*replication
+	options  *options
+	task     *connect.SourceTask
+	db       *database
+	events   *core.Events
+	at       *position
+	tables   *tableState
+	early    *comparison
+	sender   *sender
+	feedback *feedback
+
+	session *replication
 	// until is the position at which the stream ends, or 0.
 	until pglogrepl.LSN
 
@@ -58,38 +69,50 @@ type stream struct {
 	silence time.Duration
 }
 
+// feedback decides what the slot may confirm. It outlasts each stream.
+type feedback struct {
+	// holdback belongs to the goroutine that sends the current stream's status.
+	holdback holdback
+	// isProven is set once the server's log is known to have the position's [history].
+	isProven atomic.Bool
+}
+
+func (s *source) newStream(until pglogrepl.LSN) *stream {
+	return &stream{options: s.options, task: s.task, db: s.db, events: s.events, at: s.at, tables: s.tables,
+		early: s.early, sender: s.sender, feedback: &s.feedback, until: until}
+}
+
 // catchUp streams the changes before a snapshot.
 func (s *source) catchUp(ctx context.Context, n *snapshot) error {
-	r := &stream{source: s, until: n.lsn}
-	return r.run(ctx, func() bool { return false })
+	return s.newStream(n.lsn).run(ctx, func() bool { return false })
 }
 
 // follow streams until a snapshot is needed, and for some time at least.
 func (s *source) follow(ctx context.Context, atLeast time.Duration) error {
-	r, end, checked := &stream{source: s}, time.Now().Add(atLeast), (*listing)(nil)
+	r, end, checked := s.newStream(0), time.Now().Add(atLeast), (*listing)(nil)
 	return r.run(ctx, func() bool {
-		latest := s.listing.Load()
+		latest := s.tables.listing.Load()
 		if latest == checked && len(s.at.Requests.Blocking) == 0 || time.Now().Before(end) {
 			return false
 		}
 		checked = latest
-		return !s.isCurrent(latest)
+		return !s.tables.isCurrent(latest)
 	})
 }
 
 // run streams up to r.until, or until isOver, which it calls between transactions.
 func (r *stream) run(ctx context.Context, isOver func() bool) error {
-	r.boundaries = r.NewBoundaries()
+	r.boundaries = r.options.NewBoundaries()
 	r.messages = r.db.newMessageFormat()
 	if err := r.open(ctx); err != nil {
 		return err
 	}
-	defer r.close()
+	defer r.session.close()
 	defer r.keepAlive(ctx)()
 	r.relations = map[uint32]*relation{}
 	r.wait(linger)
 	for r.until == 0 || r.at.LSN < r.until {
-		received, err := r.conn.ReceiveMessage(context.Background())
+		received, err := r.session.conn.ReceiveMessage(context.Background())
 		switch m := received.(type) {
 		case *pgproto3.CopyData:
 			r.silence = 0
@@ -110,18 +133,18 @@ func (r *stream) run(ctx context.Context, isOver func() bool) error {
 			err = r.early.stepEarly(ctx, r)
 		}
 		if err != nil {
-			return fmt.Errorf("the stream of the slot %s has ended: %w", r.slot, withRemedy(err))
+			return fmt.Errorf("the stream of the slot %s has ended: %w", r.options.slot, withRemedy(err))
 		}
 		if r.transaction.commit == 0 && isOver() {
 			break
 		}
 	}
-	return r.flush(ctx)
+	return r.sender.flush(ctx)
 }
 
 // open begins the stream. Another client could have moved the slot until then.
 func (r *stream) open(ctx context.Context) (err error) {
-	r.replication, err = r.dialReplication(ctx, r.application())
+	r.session, err = r.options.dialReplication(ctx, r.options.application())
 	if err != nil {
 		return err
 	}
@@ -135,19 +158,19 @@ func (r *stream) open(ctx context.Context) (err error) {
 		}
 	}
 	if err == nil {
-		err = r.start(ctx, r.slot, r.beginProof(state), r.publication, r.messages != nil)
+		err = r.session.start(ctx, r.options.slot, r.beginProof(state), r.tables.publication, r.messages != nil)
 	}
 	if postgres.SQLState(err) == objectInUse {
-		err = fmt.Errorf("the slot %s is in use: end its client, or choose another slot.name: %w", r.slot, err)
+		err = fmt.Errorf("the slot %s is in use: end its client, or choose another slot.name: %w", r.options.slot, err)
 	}
 	if err == nil {
 		state, err = r.db.readSlot(ctx)
 	}
-	if gap := r.db.gap(&r.at, state, &publication{}); err == nil && gap != "" {
-		err = gapError(r.connector, gap)
+	if gap := r.db.gap(r.at, state, &publication{}); err == nil && gap != "" {
+		err = gapError(r.options.connector, gap)
 	}
 	if err != nil {
-		r.close()
+		r.session.close()
 	}
 	return err
 }
@@ -156,11 +179,11 @@ func (r *stream) open(ctx context.Context) (err error) {
 // returns ends it, after a last status.
 func (r *stream) keepAlive(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	held := r.Duration("slot.confirm.delay.ms")
+	held := r.options.Duration("slot.confirm.delay.ms")
 	var sending sync.WaitGroup
 	sending.Go(func() {
 		// The reader notices a broken connection.
-		for isLast := false; r.holdback.confirm(r.replication, r.confirmable(), held) == nil && !isLast; {
+		for isLast := false; r.feedback.holdback.confirm(r.session, r.confirmable(), held) == nil && !isLast; {
 			isLast = !delay.For(ctx, statusInterval)
 		}
 	})
@@ -172,15 +195,15 @@ func (r *stream) keepAlive(ctx context.Context) (stop func()) {
 
 // confirmable returns the position for the slot, or 0 for none.
 func (r *stream) confirmable() uint64 {
-	if !r.isProven.Load() {
+	if !r.feedback.isProven.Load() {
 		return 0
 	}
-	return r.confirmed.Load()
+	return r.sender.confirmed.Load()
 }
 
 // wait sets the time until the next tick.
 func (r *stream) wait(d time.Duration) {
-	_ = r.conn.Conn().SetReadDeadline(time.Now().Add(d)) // the read fails too
+	_ = r.session.conn.Conn().SetReadDeadline(time.Now().Add(d)) // the read fails too
 }
 
 // tick ends a batch that has lingered, or stores a position that has moved without records.
@@ -189,11 +212,12 @@ func (r *stream) tick(ctx context.Context) (err error) {
 	if r.silence > silenceMax {
 		return fmt.Errorf("the server has sent nothing for %v", silenceMax)
 	}
-	r.AddHeartbeat()
-	if r.remember() || len(r.Records) > 0 || (r.at.LSN != r.flushed && time.Since(r.flushedAt) >= statusInterval) {
+	r.events.AddHeartbeat()
+	if r.tables.remember() || len(r.events.Records) > 0 ||
+		(r.at.LSN != r.flushed && time.Since(r.flushedAt) >= statusInterval) {
 		r.flushed = r.at.LSN
 		r.flushedAt = time.Now()
-		err = r.flush(ctx)
+		err = r.sender.flush(ctx)
 	}
 	r.wait(idleTick)
 	if err == nil {
@@ -214,14 +238,14 @@ func (r *stream) receive(ctx context.Context, data []byte) error {
 	case len(data) <= headerBytes || data[0] != 'w':
 		return errMalformed
 	}
-	wasEmpty := len(r.Records) == 0
+	wasEmpty := len(r.events.Records) == 0
 	if err := r.apply(ctx, pglogrepl.LSN(binary.BigEndian.Uint64(data[1:])), data[headerBytes:]); err != nil {
 		return err
 	}
 	switch {
-	case len(r.Records) == 0:
-		r.Bytes = 0
-	case r.IsFull():
+	case len(r.events.Records) == 0:
+		r.events.Bytes = 0
+	case r.events.IsFull():
 		return r.tick(ctx)
 	case wasEmpty:
 		r.wait(linger)
@@ -231,7 +255,7 @@ func (r *stream) receive(ctx context.Context, data []byte) error {
 
 // advance notes that all commits before a position have been received.
 func (r *stream) advance(ctx context.Context, to pglogrepl.LSN) error {
-	if err := r.provePlace(ctx, to); err != nil || !r.isProven.Load() {
+	if err := r.provePlace(ctx, to); err != nil || !r.feedback.isProven.Load() {
 		return err
 	}
 	if r.until != 0 {

@@ -76,9 +76,10 @@ func debeziumPosition(f connect.Fields) position {
 // catchUpWithSlot moves Debezium's position up to its slot, as Debezium would. Its driver confirms
 // idle stretches of the log without an offset, which looks the same as a slot that was made again.
 func (s *source) catchUpWithSlot(state slot) {
-	if s.inherited != nil && s.behavior.followsSlot && state.confirmed > s.at.LSN {
-		s.warnStale("all tables", fmt.Sprintf("only if anything but Debezium has moved or recreated the slot: it was at %s, and the offset at %s",
-			state.confirmed, s.at.LSN))
+	if s.inherited != nil && s.options.behavior.followsSlot && state.confirmed > s.at.LSN {
+		s.tables.warnStale("all tables",
+			fmt.Sprintf("only if anything but Debezium has moved or recreated the slot: it was at %s, and the offset at %s",
+				state.confirmed, s.at.LSN))
 		s.at.LSN = state.confirmed
 	}
 }
@@ -88,21 +89,23 @@ func (s *source) inheritSnapshots(l *listing) {
 	if core.UnfinishedSnapshot(s.inherited) == "initial" {
 		s.streamBeforeSnapshot(l)
 	}
-	s.at.Requests.Inherit(s.inherited, l.named(), s.rejectSignal)
+	s.at.Requests.Inherit(s.inherited, l.named(), s.tables.rejectSignal)
 }
 
 // keepWaitingChanges delivers what waits in a slot that has no offset. If the slot is the
 // connector's own, its offsets were reset or never stored, and the snapshot lacks only the deletes.
 func (s *source) keepWaitingChanges(l *listing) {
 	switch {
-	case s.publication.isMissing:
-		s.warnStale("all tables", "only if the slot had a reader before: its waiting changes cannot be read without their publication")
-	case !readsAtFirst(s.Config), s.publication.isOurs && s.Text("snapshot.mode") == "initial_only":
-	case s.publication.isOurs:
+	case s.tables.publication.isMissing:
+		s.tables.warnStale("all tables",
+			"only if the slot had a reader before: its waiting changes cannot be read without their publication")
+	case !readsAtFirst(s.options.Config), s.tables.publication.isOurs &&
+		s.options.Text("snapshot.mode") == "initial_only":
+	case s.tables.publication.isOurs:
 		s.at.OnlyDeletes = true
 		for _, t := range l.captured {
 			if t.hasKey {
-				s.setRead(t.oid, t.membership)
+				s.tables.setRead(t.oid, t.membership)
 			}
 		}
 	default:
@@ -114,25 +117,26 @@ func (s *source) keepWaitingChanges(l *listing) {
 // since their topics may have rows from an earlier reader of the slot.
 func (s *source) streamBeforeSnapshot(l *listing) {
 	s.at.IsSnapshot = true
-	s.compareLayouts()
+	s.tables.compareLayouts()
 	s.at.Layouts = maps.Clone(s.at.Layouts)
 	for oid, t := range l.captured {
 		switch next := s.at.Layouts[oid]; {
-		case !s.isSnapshotted(t):
+		case !s.options.isSnapshotted(t):
 		case t.hasKey:
 			next.IsReading = true
 			next.IsPartial = true
 			s.at.Layouts[oid] = next
-			s.setRead(oid, t.membership)
+			s.tables.setRead(oid, t.membership)
 		default:
-			s.forget(oid)
-			s.warnStale(t.String(), withRepeats("only if the slot had a reader before: a snapshot replaces its waiting changes", t))
+			s.tables.forget(oid)
+			s.tables.warnStale(t.String(),
+				withRepeats("only if the slot had a reader before: a snapshot replaces its waiting changes", t))
 		}
 	}
 }
 
 // isReadNext reports whether the next snapshot reads a table although it counts as read.
-func (s *source) isReadNext(oid uint32) bool {
+func (s *tableState) isReadNext(oid uint32) bool {
 	t := s.listing.Load().all[oid]
-	return (s.rereadsAll || s.at.OnlyDeletes) && t != nil && s.isSnapshotted(t)
+	return (s.rereadsAll || s.at.OnlyDeletes) && t != nil && s.options.isSnapshotted(t)
 }

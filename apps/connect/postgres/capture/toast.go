@@ -28,7 +28,7 @@ func (r *stream) complete(ctx context.Context, t *table, row []cell) error {
 // reselect returns the present fields of a row that lacks values, or nil. A column that has been
 // dropped or altered stays as the row has it.
 func (r *stream) reselect(ctx context.Context, t *table, row []cell) ([]cell, error) {
-	if !t.lacksValues(row) || r.Text("reselect.unavailable.values") == "false" {
+	if !t.lacksValues(row) || r.options.Text("reselect.unavailable.values") == "false" {
 		return nil, nil
 	}
 	readable := slices.DeleteFunc(slices.Clone(t.Fields), func(i int) bool { return t.columns[i].cast == "" })
@@ -51,7 +51,7 @@ func (r *stream) reselect(ctx context.Context, t *table, row []cell) ([]cell, er
 	}
 	present := slices.Clone(row)
 	for n, i := range readable {
-		r.CopyRow(present[i:i+1], values[n:])
+		r.events.CopyRow(present[i:i+1], values[n:])
 	}
 	return present, nil
 }
@@ -67,7 +67,7 @@ func fillUnchanged(row, present []cell) {
 // addUpdate adds the event of an update that keeps the key. If copies may lack the row, it gets its
 // long values. If those are gone, it becomes a create, which a copy can apply without the row.
 func (r *stream) addUpdate(ctx context.Context, t *table, before, after []cell, source *connect.Struct) error {
-	if r.SkipsUnchanged && before != nil && t.identifies(t.Fields) && !core.Differ(t.Fields, before, after) {
+	if r.options.SkipsUnchanged && before != nil && t.identifies(t.Fields) && !core.Differ(t.Fields, before, after) {
 		return nil
 	}
 	if isGone, err := r.early.completeEarly(ctx, r, t, after); isGone || err != nil {
@@ -78,15 +78,15 @@ func (r *stream) addUpdate(ctx context.Context, t *table, before, after []cell, 
 			return err
 		}
 		if t.lacksValues(after) {
-			r.MarkUnchanged(&t.Table, after)
-			r.Add(&t.Table, "c", nil, after, source)
+			r.events.MarkUnchanged(&t.Table, after)
+			r.events.Add(&t.Table, "c", nil, after, source)
 			return nil
 		}
 	}
 	if err := r.completeLatest(ctx, t, after); err != nil {
 		return err
 	}
-	r.Add(&t.Table, "u", before, after, source)
+	r.events.Add(&t.Table, "u", before, after, source)
 	return nil
 }
 
@@ -97,7 +97,7 @@ func (r *stream) completeLatest(ctx context.Context, t *table, row []cell) error
 	if !t.lacksValues(row) {
 		return nil
 	}
-	switch r.Text("reselect.unavailable.values") {
+	switch r.options.Text("reselect.unavailable.values") {
 	case "false":
 		return nil
 	case "true":
@@ -112,12 +112,12 @@ func (r *stream) completeLatest(ctx context.Context, t *table, row []cell) error
 	if present != nil && !slices.EqualFunc(row, present, func(then, now cell) bool {
 		return then.Kind == core.UnchangedCell || then == now
 	}) {
-		r.Marks.Superseded()
+		r.events.Marks.Superseded()
 		return nil
 	}
 	fillUnchanged(row, present)
 	if t.lacksValues(row) {
-		r.Marks.Gone()
+		r.events.Marks.Gone()
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func (t *table) lacksValues(row []cell) bool {
 
 // lookUp returns some results of the row that has a key now, or nil.
 func (r *stream) lookUp(ctx context.Context, t *table, key []int, row []cell, results string) ([][]byte, error) {
-	current := r.listing.Load().all[t.oid]
+	current := r.tables.listing.Load().all[t.oid]
 	isMissing := func(i int) bool { return t.columns[i].cast == "" || row[i].Kind != core.TextCell }
 	if key == nil || current == nil || slices.ContainsFunc(key, isMissing) {
 		return nil, nil

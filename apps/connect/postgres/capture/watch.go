@@ -15,7 +15,7 @@ import (
 // watch keeps the publication and the listing up to date, also while the stream waits. Its queries
 // have a timeout, so it also ends a snapshot whose server is frozen.
 func (s *source) watch(ctx context.Context) error {
-	d, err := s.connect(ctx, s.application())
+	d, err := s.options.connect(ctx, s.options.application())
 	if err != nil {
 		return err
 	}
@@ -23,17 +23,17 @@ func (s *source) watch(ctx context.Context) error {
 	if err := d.exec(ctx, "SET lock_timeout = '2s'"); err != nil {
 		return err
 	}
-	action, interval := s.Text("heartbeat.action.query"), s.Duration("heartbeat.interval.ms")
+	action, interval := s.options.Text("heartbeat.action.query"), s.options.Duration("heartbeat.interval.ms")
 	var acted time.Time
 	for pause := time.Second; ; {
 		if !delay.For(ctx, pause) {
 			return context.Cause(ctx)
 		}
 		began := time.Now()
-		captured := slices.Collect(maps.Keys(s.listing.Load().captured))
-		switch l, err := d.list(ctx, s.publication, true, captured...); {
+		captured := slices.Collect(maps.Keys(s.tables.listing.Load().captured))
+		switch l, err := d.list(ctx, s.tables.publication, true, captured...); {
 		case err == nil:
-			s.share(l)
+			s.tables.share(l)
 		case postgres.SQLState(err) != lockTimeout:
 			return fmt.Errorf("the tables cannot be listed: %w", err)
 		}
@@ -54,7 +54,7 @@ func (s *source) runAction(ctx context.Context, d *database, action string) erro
 	switch {
 	case err == nil:
 		s.task.Report("heartbeat query", "")
-	case s.behavior.survivesHeartbeatError && postgres.SQLState(err) != "":
+	case s.options.behavior.survivesHeartbeatError && postgres.SQLState(err) != "":
 		s.task.Report("heartbeat query", text.Escape(err.Error()))
 		return d.exec(ctx, "ROLLBACK")
 	}
@@ -62,7 +62,7 @@ func (s *source) runAction(ctx context.Context, d *database, action string) erro
 }
 
 // share makes a listing the current one, and reports what has changed in it.
-func (s *source) share(l *listing) {
+func (s *tableState) share(l *listing) {
 	var before map[string]string
 	if old := s.listing.Swap(l); old != nil {
 		before = old.facts()

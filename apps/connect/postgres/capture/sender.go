@@ -1,0 +1,38 @@
+package capture
+
+import (
+	"context"
+	"sync/atomic"
+
+	core "github.com/troupe-broker/troupe/apps/connect/capture"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// sender hands batches to the worker, and tracks which of them are durable.
+type sender struct {
+	options *options
+	events  *core.Events
+	feed    *core.Feed
+	at      *position
+	tables  *tableState
+	early   *comparison
+
+	// confirmed is the LSN of the last offset that is durable. The slot never gets a later one.
+	confirmed atomic.Uint64
+	// isFinal is set when the last offset of snapshot.mode=initial_only is durable.
+	isFinal atomic.Bool
+}
+
+// flush hands the records so far to Poll, with the position after them.
+func (s *sender) flush(ctx context.Context) error {
+	s.tables.remember()
+	if err := s.early.correctEarlyInserts(ctx); err != nil {
+		return err
+	}
+	lsn, isFinal := uint64(s.at.LSN), s.at.IsFinal
+	offsets := []connect.Offset{{Partition: s.options.partition(), Position: s.at.fields(s.tables.read)}}
+	return s.feed.Send(ctx, s.events, offsets, func() {
+		s.confirmed.Store(lsn)
+		s.isFinal.Store(isFinal)
+	})
+}
