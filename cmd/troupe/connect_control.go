@@ -18,7 +18,15 @@ func newConnectState(verb, result, short string, change func(*client.Client, con
 		Use: verb + " CONNECTOR...", Short: short, Args: cobra.MinimumNArgs(1),
 		Example: "  troupe connect " + verb + " orders",
 	}, func(w workerCall, names []string) error {
-		return w.each(names, result, func(ctx context.Context, name string) error { return change(w.Client, ctx, name) })
+		return w.each(names, result, func(ctx context.Context, name string) error {
+			if err := change(w.Client, ctx, name); err != nil || verb == "resume" {
+				return err
+			}
+			if status, err := w.Status(ctx, name); err == nil && status.Facts["while stopped"] != "" {
+				printEscaped(w.command.ErrOrStderr(), "%s: %s\n", name, status.Facts["while stopped"])
+			}
+			return nil
+		})
 	})
 }
 

@@ -47,7 +47,8 @@ func connectorRow(s client.Status) []any {
 		switch t.State {
 		case worker.Running:
 			running++
-			trouble = cmp.Or(trouble, t.Details["outage"], t.Details["blocked"], recentError(t), reportedLoss(t))
+			trouble = cmp.Or(trouble, t.Details["outage"], t.Details["blocked"], recentError(t),
+				tablestatus.Loss(t.Details))
 		case worker.Failed:
 			state = worker.Failed
 			failure = cmp.Or(failure, t.Trace)
@@ -64,15 +65,6 @@ func recentError(t client.TaskStatus) string {
 		return ""
 	}
 	return text.Duration(ago) + " ago: " + t.LastError
-}
-
-func reportedLoss(t client.TaskStatus) string {
-	for _, name := range []string{"lost", "missing rows", "missing deletes"} {
-		if detail := t.Details[name]; detail != "" {
-			return name + ": " + detail
-		}
-	}
-	return ""
 }
 
 func sinkLag(s client.Status) any {

@@ -22,7 +22,7 @@ func TestConnectDeleteShowsWhatStays(t *testing.T) {
 			return nil, errors.New("down\x1b[2J")
 		},
 		Inspect: func(context.Context, *connect.Task) (map[string]string, error) {
-			return map[string]string{"slot": "orders\x1b[2J"}, nil
+			return map[string]string{"slot": "orders\x1b[2J", "while stopped": "keep the keys"}, nil
 		},
 		Remove: func(context.Context, *connect.Task) error {
 			removals.Add(1)
@@ -50,7 +50,8 @@ func TestConnectDeleteShowsWhatStays(t *testing.T) {
 	})
 	expect("FAILED  0/1", "list")
 	expect(`ago: down\x1b[2J`, "status", "my orders")
-	expect("slot: orders\\x1b[2J\nTo remove that too", "delete", "my orders")
+	expect("my orders: keep the keys", "stop", "my orders")
+	expect("slot: orders\\x1b[2J\n  while stopped: keep the keys\nTo remove that too", "delete", "my orders")
 	if removals.Load() != 0 {
 		t.Error("delete has removed the slot")
 	}

@@ -41,8 +41,8 @@ func StartMySQL(t *testing.T, flags ...string) *MySQL {
 	t.Helper()
 	home := installed(t, "troupe-peers/mysql-"+cmp.Or(os.Getenv("TEST_MYSQL_VERSION"), "9.6"))
 	m := &MySQL{t: t, home: home, program: "bin/mysqld"}
-	m.create(append([]string{"--mysqlx=OFF", "--innodb-redo-log-capacity=32M", "--innodb-log-writer-threads=OFF"},
-		flags...))
+	m.create(append([]string{"--mysqlx=OFF", "--innodb-redo-log-capacity=32M", "--innodb-log-writer-threads=OFF",
+		"--character-set-server=utf8mb4", "--collation-server=utf8mb4_unicode_ci"}, flags...))
 	return m
 }
 

@@ -102,7 +102,8 @@ func findHash(name string) (func() hash.Hash, error) {
 }
 
 // ApplyMask gives a column the first mask that matches one of its full names. Masks and hashes need
-// a text column: an expression passes over others, as in Debezium, and a name is refused.
+// a text column: an expression passes over others, as in Debezium, and a name is refused. With
+// strict.masks, the expression is refused too.
 func (o *Options) ApplyMask(t *Table, i int, names []string) error {
 	c := t.Columns[i]
 	at := slices.IndexFunc(o.masks, func(m mask) bool { return slices.ContainsFunc(names, m.columns.Match) })
@@ -118,7 +119,7 @@ func (o *Options) ApplyMask(t *Table, i int, names []string) error {
 		if field.Type == connect.TypeString || c.IsBinary {
 			c.hide = m.truncate
 		}
-	case !c.IsText && slices.ContainsFunc(names, m.columns.Names):
+	case !c.IsText && (o.Bool("strict.masks") || slices.ContainsFunc(names, m.columns.Names)):
 		return connect.Invalid(m.setting, "%s.%s is no text column, so it cannot be masked: put it in column.exclude.list", t, c.Name)
 	default:
 		field = field.With("masked", "true")

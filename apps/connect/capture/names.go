@@ -82,15 +82,16 @@ func Unquote(name string) string {
 }
 
 // CheckTopicNames refuses two tables with one topic, whose rows would replace each other by key.
-func CheckTopicNames[T fmt.Stringer](tables []T) error {
-	byTopic := map[string]T{}
+// Each table is given as its schema or database, and its name.
+func (o *Options) CheckTopicNames(tables [][2]string) error {
+	byTopic := map[string]string{}
 	for _, t := range tables {
-		topic := jdbc.TopicName(t.String())
+		topic, name := o.TopicName(o.Prefix, t[0], t[1]), text.Escape(t[0]+"."+t[1])
 		if other, isTaken := byTopic[topic]; isTaken {
-			return connect.Invalid("table.exclude.list", "%s and %s would share a topic, since it has _ for other characters than ASCII's "+
-				"letters and digits: exclude one, and capture it with another topic.prefix", text.Escape(other.String()), text.Escape(t.String()))
+			return connect.Invalid("table.exclude.list", "%s and %s would share a topic, %s: "+
+				"exclude one, and capture it with another topic.prefix", other, name, topic)
 		}
-		byTopic[topic] = t
+		byTopic[topic] = name
 	}
 	return nil
 }

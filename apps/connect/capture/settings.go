@@ -51,6 +51,7 @@ func filterSettings() []connect.Setting {
 		{Name: "column.include.list", Aliases: []string{"column.whitelist"}, Doc: "Expressions for each SCHEMA.TABLE.COLUMN to capture."},
 		{Name: "column.exclude.list", Aliases: []string{"column.blacklist"}, Doc: "Expressions for each SCHEMA.TABLE.COLUMN to leave out."},
 		{Name: "column.mask.*", Doc: "with.N.chars or hash.v2.ALGORITHM.with.salt.SALT: expressions for each SCHEMA.TABLE.COLUMN to mask or hash."},
+		Toggle("strict.masks", "false", "Whether a mask that matches a column of another type than text is an error."),
 		{Name: "column.truncate.*", Doc: "to.N.chars: expressions for each SCHEMA.TABLE.COLUMN to shorten."},
 		{Name: "skipped.operations", Kind: connect.List, Default: "t", Choices: []string{"c", "u", "d", "t", "none"},
 			Doc: "The operations to leave out."},

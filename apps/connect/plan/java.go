@@ -66,9 +66,29 @@ func (c *Catalog) LacksMark(stored map[string]string) bool {
 // AsksForJava reports whether settings have behavior=java.
 func AsksForJava(settings map[string]string) bool { return followsJava(settings, false) }
 
-// DescribeBehavior explains what Java's class names mean in settings as they are stored. It is
-// empty if there are none, or the settings leave nothing to the edition.
+// DescribeBehavior explains what Java's class names mean in settings as they are stored, unless the
+// settings leave nothing to the edition. It also warns of an outbox that can lose events.
 func (c *Catalog) DescribeBehavior(stored map[string]string) string {
+	return strings.Trim(c.describeDefaults(stored)+"; "+outboxWarning(stored), "; ")
+}
+
+// outboxWarning is empty unless PostgreSQL's source routes an outbox and publishes its tables one
+// by one.
+func outboxWarning(settings map[string]string) string {
+	class, mode := strings.TrimSpace(settings["connector.class"]), settings["publication.autocreate.mode"]
+	if strings.TrimSpace(mode) != "filtered" && (mode != "" || class != "PostgresConnector") {
+		return ""
+	}
+	for name, value := range settings {
+		if strings.HasPrefix(name, "transforms.") && strings.HasSuffix(strings.TrimSpace(value), "EventRouter") {
+			return "with publication.autocreate.mode=filtered, an outbox table or partition that is created later " +
+				"can lose its first events: use a publication FOR ALL TABLES WITH (publish = 'insert')"
+		}
+	}
+	return ""
+}
+
+func (c *Catalog) describeDefaults(stored map[string]string) string {
 	switch kept := c.DescribeEdition(stored); {
 	case strings.TrimSpace(stored["behavior"]) != "" || !IsMarked(c.Mark(stored)):
 		return kept

@@ -93,6 +93,20 @@ func (e *events) next() (*Event, error) {
 	return &e.event, nil
 }
 
+// isBefore reports whether events before a place are unread. Within a compressed transaction, at is
+// already the transaction's end.
+func (e *events) isBefore(p Place) bool { return e.at.Before(p) || e.payload.left > 0 }
+
+func (e *events) skipTo(p Place) (err error) {
+	for err == nil && e.isBefore(p) {
+		_, err = e.next()
+	}
+	if errors.Is(err, io.EOF) {
+		return ErrInterrupted
+	}
+	return err
+}
+
 func (e *events) advance() {
 	e.at.Pos = endOf(e.at.Pos, &e.event.EventHeader)
 	e.event.Pos = e.at.Pos - int64(e.event.EventSize)

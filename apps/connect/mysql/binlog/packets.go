@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -132,7 +133,7 @@ func (p *packets) Read(into []byte) (int, error) {
 }
 
 func serverError(body []byte) error {
-	const headerBytes, sameIDInMariaDB = 8, 4052
+	const headerBytes, sameIDInMariaDB, fileNotFound = 8, 4052, 29
 	if len(body) < headerBytes {
 		return errMalformed
 	}
@@ -144,10 +145,24 @@ func serverError(body []byte) error {
 		return gtidModeError("ON")
 	case strings.Contains(message, "transaction when @@GLOBAL.GTID_MODE = OFF"):
 		return gtidModeError("OFF")
-	case code == mysql.ER_MASTER_FATAL_ERROR_READING_BINLOG:
+	case code == mysql.ER_MASTER_FATAL_ERROR_READING_BINLOG && provesGap(message):
 		return &Refusal{message}
+	case code == mysql.ER_MASTER_FATAL_ERROR_READING_BINLOG, code == fileNotFound:
+		return fmt.Errorf("%w: %s", ErrUnreadable, message)
 	}
 	return mysql.NewError(code, message)
+}
+
+// provesGap reports whether a message of error 1236 means missing or damaged events. The servers
+// use that code for failed opens, reads and allocations too, so only the text can decide.
+func provesGap(message string) bool {
+	cause, _, _ := strings.Cut(strings.ToLower(message), "; the first event")
+	has := func(parts ...string) bool {
+		return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(cause, part) })
+	}
+	return !has("memory", "i/o error", "error reading", "failed to read", "open") &&
+		has("purged", "could not find", "position", "gtid", "bogus", "corrupt", "truncated", "crc", "invalid",
+			"magic", "max_allowed_packet", "too big")
 }
 
 // gtidModeError is no [Refusal], since the log is complete and nothing has to be lost.

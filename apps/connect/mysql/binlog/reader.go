@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // Reader reads whole groups, since only a transaction's end shows which of its changes count.
@@ -50,8 +52,29 @@ func (r *Reader) Next(wait time.Duration) (*Group, error) {
 	return g, nil
 }
 
-// Scan visits the groups from a place on, until the log ends or visit returns false.
-func (s *Server) Scan(ctx context.Context, from Place, visit func(*Group) (bool, error)) error {
+// Scan visits the groups from a place on, until the log ends or visit returns false. The log is
+// known to reach until, which can be zero. KILL QUERY ends a stream in the same way as the log's
+// end, so Scan continues a stream that has ended before that place.
+func (s *Server) Scan(ctx context.Context, from, until Place, visit func(*Group) (bool, error)) error {
+	const attempts = 10
+	for attempt := range attempts {
+		err := s.scanOnce(ctx, from, func(g *Group) (bool, error) {
+			from = g.End
+			return visit(g)
+		})
+		switch {
+		case !errors.Is(err, io.EOF):
+			return err
+		case !from.Before(until):
+			return nil
+		}
+		delay.For(ctx, time.Millisecond<<attempt) // MySQL shows a commit's place before it sends it
+	}
+	return ErrInterrupted
+}
+
+// scanOnce returns io.EOF if the server ends the stream.
+func (s *Server) scanOnce(ctx context.Context, from Place, visit func(*Group) (bool, error)) error {
 	r, err := s.Follow(ctx, from, 0)
 	if err != nil {
 		return err
@@ -60,9 +83,6 @@ func (s *Server) Scan(ctx context.Context, from Place, visit func(*Group) (bool,
 	for wantsMore := true; wantsMore && err == nil; {
 		var g *Group
 		g, err = r.Next(s.SilenceMax)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
 		if g != nil {
 			wantsMore, err = visit(g)
 		}
@@ -71,17 +91,29 @@ func (s *Server) Scan(ctx context.Context, from Place, visit func(*Group) (bool,
 }
 
 // MarkAt returns the mark of the event at a place.
-func (s *Server) MarkAt(ctx context.Context, at Place) (Mark, error) {
+func (s *Server) MarkAt(ctx context.Context, at Place) (mark Mark, err error) {
+	const attempts = 3 // an early end can also come from KILL QUERY
+	for range attempts {
+		mark, err = s.readMark(ctx, at)
+		if !errors.Is(err, io.EOF) {
+			break
+		}
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, errMalformed) || errors.Is(err, errChecksum) {
+		return Mark{}, &Refusal{"no event begins at " + at.String()}
+	}
+	return mark, err
+}
+
+func (s *Server) readMark(ctx context.Context, at Place) (Mark, error) {
 	events, err := s.openEvents(ctx, at, 0)
 	if err != nil {
 		return Mark{}, err
 	}
 	defer events.close()
 	for {
-		switch e, err := events.next(); {
-		case errors.Is(err, io.EOF), errors.Is(err, errMalformed), errors.Is(err, errChecksum):
-			return Mark{}, &Refusal{"no event begins at " + at.String()}
-		case e != nil, err != nil:
+		e, err := events.next()
+		if e != nil || err != nil {
 			return events.mark, err
 		}
 	}
@@ -150,7 +182,7 @@ func (s *Server) replay(ctx context.Context, g *Group, visit func(int, *Event) e
 		return err
 	}
 	defer events.close()
-	for index := 0; err == nil && (events.at.Before(g.End) || events.payload.left > 0); {
+	for index := 0; err == nil && events.isBefore(g.End); {
 		var e *Event
 		e, err = events.next()
 		if err == nil && e != nil {

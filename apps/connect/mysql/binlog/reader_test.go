@@ -131,3 +131,41 @@ func FuzzReader(f *testing.F) {
 		}
 	})
 }
+
+// A reader that resumes beyond 4 GiB skips to its place from the start of the file.
+func TestSkippingPassesAWholeCompressedTransaction(t *testing.T) {
+	w := newLogWriter(1 << 32)
+	w.addEvent(replication.ANONYMOUS_GTID_EVENT, "", true)
+	packed := string(withHeader(replication.XID_EVENT, nil))
+	w.addEvent(replication.TRANSACTION_PAYLOAD_EVENT, "\x02\x03\xfc\xff\x00\x00"+packed+packed, true)
+	place := Place{File: "binlog.000001", Pos: w.pos}
+	w.addTransaction(true)
+	w.WriteString("\x01\x00\x00\x00\xfe")
+	r := Reader{events: &events{packets: newPackets(t.Context(), recordedConn{data: w}, time.Second)}}
+	defer r.Close()
+	if err := r.events.skipTo(place); err != nil {
+		t.Fatal(err)
+	}
+	if g, err := r.Next(time.Second); err != nil || g.Start != place || g.End.Pos != w.pos {
+		t.Errorf("the next group is %+v, with %v", g, err)
+	}
+	if err := r.events.skipTo(Place{File: place.File, Pos: w.pos + 1}); !errors.Is(err, ErrInterrupted) {
+		t.Errorf("an early end gives %v", err)
+	}
+}
+
+func TestOnlyLostEventsAreAGap(t *testing.T) {
+	for message, want := range map[string]bool{
+		"Could not find first log file name in binary log index file":     true,
+		"Cannot replicate because the source purged required binary logs": true,
+		"bogus data in log event": true,
+		"Could not open log file": false,
+		"I/O error reading log event; the first event 'gtid.000001' at 4": false,
+		"memory allocation failed reading log event":                      false,
+		"a cause that a later version adds":                               false,
+	} {
+		if _, isGap := errors.AsType[*Refusal](serverError([]byte("\xd4\x04#HY000" + message))); isGap != want {
+			t.Errorf("%q is a gap: %v", message, isGap)
+		}
+	}
+}

@@ -53,6 +53,12 @@ type Refusal struct{ Message string }
 
 func (r *Refusal) Error() string { return r.Message }
 
+// ErrInterrupted reports a stream that has ended before the end of the log.
+var ErrInterrupted = errors.New("the server has ended the binlog's stream early")
+
+// ErrUnreadable reports a fault of the server that may pass. Unlike a [Refusal], it proves no gap.
+var ErrUnreadable = errors.New("the server cannot read its binlog")
+
 // ErrSameID reports that the server has ended a stream in favor of another one.
 var ErrSameID = errors.New("another reader has connected with the same server ID")
 
@@ -92,8 +98,8 @@ func (s *Server) openEvents(ctx context.Context, from Place, id uint32) (*events
 		start.Pos = FirstPos
 	}
 	err = s.requestLog(conn, start, id)
-	for err == nil && start != from && e.at.Before(from) {
-		_, err = e.next()
+	if err == nil && start != from {
+		err = e.skipTo(from)
 	}
 	if err != nil {
 		e.close()

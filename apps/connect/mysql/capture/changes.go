@@ -52,7 +52,11 @@ func (s *source) describe(ctx context.Context, m *mappedTable) error {
 	if err != nil {
 		return err
 	}
+	known := s.tables.history.Table(m.name)
 	s.tables.history.Put(definition)
+	if known != nil && known.Unknown == "" && !slices.EqualFunc(known.Columns, definition.Columns, isSameColumn) {
+		s.judge(definition, core.NotUnderstood.Because("its columns have changed without DDL in the binlog"))
+	}
 	m.isCaptured = !definition.IsSequence
 	m.oldRow = make([]core.Cell, len(definition.Columns))
 	m.newRow = slices.Clone(m.oldRow)

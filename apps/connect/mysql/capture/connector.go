@@ -55,7 +55,7 @@ func settings() []connect.Setting {
 		core.Toggle("include.query", "false", "Whether events have the statement that caused them."),
 		{Name: "gtid.source.includes", Doc: "Expressions for the servers in GTIDs whose rows are captured."},
 		{Name: "gtid.source.excludes", Doc: "Expressions for the servers in GTIDs whose rows are left out."},
-		core.Toggle("gtid.source.filter.dml.events", "true", "Whether those two lists apply."),
+		core.Toggle("gtid.source.filter.dml.events", "true", "Whether those lists apply to rows, besides failovers."),
 		{Name: "connect.keep.alive.interval.ms", Kind: connect.Integer, Default: "60000", Min: 1,
 			Doc: "The silence after which a connection counts as dead."},
 	}

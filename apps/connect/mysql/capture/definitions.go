@@ -5,8 +5,10 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
@@ -29,6 +31,10 @@ type definitions struct {
 	dialect      *schema.Server
 	guards       *guards
 	sourceSchema *connect.Schema
+	// hasStrictKeys is [scope.HasStrictKeys].
+	hasStrictKeys bool
+	// sharesTopics is set if tables shared a topic before the task began.
+	sharesTopics bool
 }
 
 // The catalog shows the tables at the end of the log. So a definition from there counts only if no
@@ -89,7 +95,7 @@ func (s *definitions) findAltered(ctx context.Context, from binlog.Place, names 
 		}
 		return err
 	}
-	err = s.log.Scan(ctx, from, func(g *binlog.Group) (wantsMore bool, err error) {
+	err = s.log.Scan(ctx, from, end, func(g *binlog.Group) (wantsMore bool, err error) {
 		if g.HasStatements {
 			err = s.log.Visit(ctx, g, note)
 		}
@@ -139,15 +145,37 @@ func (s *definitions) isShadow(name schema.Name) bool {
 	}) && !s.options.Tables.Include.Names(name.String())
 }
 
-// originalsOf returns the tables for which gh-ost or pt-online-schema-change would use a name.
+// workingName matches the names that gh-ost, pt-online-schema-change and LHM give to a working copy
+// or to the replaced table. Group 1 or 2 has the original's name.
+var workingName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(?:_(.+)_(?:gho|ghc|ghk|del|new|old)|lhm(?:n|a_\d{4}(?:_\d\d){5}_\d{3})_(.+))$`)
+})
+
+// originalsOf returns the tables for which an online schema change would use a name.
 func originalsOf(table string) (originals []string) {
-	for _, suffix := range []string{"_gho", "_ghc", "_ghk", "_del", "_new", "_old"} {
-		for rest, has := strings.CutSuffix(table, suffix); has && strings.HasPrefix(rest, "_"); {
-			rest = rest[1:]
-			originals = append(originals, rest)
+	const stamp = len("_20060102150405") // of gh-ost's --timestamp-old-table
+	match := workingName().FindStringSubmatch(table)
+	if match == nil {
+		return nil
+	}
+	if match[2] != "" {
+		return match[2:]
+	}
+	for rest, has := match[1], true; has && rest != ""; rest, has = strings.CutPrefix(rest, "_") {
+		originals = append(originals, rest)
+		if at := len(rest) - stamp; at > 0 && strings.TrimRight(rest[at:], "0123456789") == "_" {
+			originals = append(originals, rest[:at])
 		}
 	}
 	return originals
+}
+
+// isWorkingCopy reports whether an online schema change keeps a table's rows equal to the rows of
+// an original. That does not hold for the table that it has replaced.
+func isWorkingCopy(table, original schema.Name) bool {
+	name := table.Table
+	isNew := strings.HasPrefix(name, "lhmn_") || strings.HasSuffix(name, "_gho") || strings.HasSuffix(name, "_new")
+	return isNew && table.Database == original.Database && slices.Contains(originalsOf(name), original.Table)
 }
 
 // capturedTables returns them in the order of table.include.list, and then by name.

@@ -10,6 +10,7 @@ import (
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/mysql"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 )
 
 // The source's findings have an entry for cascades unless the server logs them.
@@ -83,8 +84,15 @@ func (s *source) reportCascades(ctx context.Context) error {
 		}
 	}
 	s.status.found[cascadesDetail] = nil
-	s.status.reportFinding(cascadesDetail, found, cascadesRemedy)
+	s.status.addCascades(found)
 	return err
+}
+
+func (s *reporter) addCascades(tables []string) {
+	if len(tables) > 0 {
+		s.reportFinding(cascadesDetail, slices.Clone(tables), cascadesRemedy)
+		s.noteOnce(tablestatus.MissingDeletes, core.Abridge(tables, ""), "only if a foreign key has cascaded")
+	}
 }
 
 // hasCascade reports whether DDL has a foreign key that changes rows.
@@ -113,6 +121,6 @@ func (s *source) noteCascades(statement *schema.Statement) {
 		return
 	}
 	if i := slices.IndexFunc(statement.Tables, s.tables.isCaptured); i >= 0 {
-		s.status.reportFinding(cascadesDetail, []string{statement.Tables[i].String()}, cascadesRemedy)
+		s.status.addCascades([]string{statement.Tables[i].String()})
 	}
 }

@@ -21,6 +21,8 @@ type behavior struct {
 	flavor string
 	// acceptsFaultyTables leaves the faults of tables and keys to the status, so validation passes.
 	acceptsFaultyTables bool
+	// acceptsNullableKeys makes a unique index the key even if its columns can be null.
+	acceptsNullableKeys bool
 	// survivesHeartbeatError reports a refused heartbeat.action.query and goes on.
 	survivesHeartbeatError bool
 	// keepsFirstMark leaves the first row of a snapshot marked "first" if it also ends its table.
@@ -34,6 +36,7 @@ func behaviorOf(c connect.Config) behavior {
 	return behavior{
 		flavor:                 flavorName(c.JavaClass() == mariaDBClass),
 		acceptsFaultyTables:    true,
+		acceptsNullableKeys:    true,
 		survivesHeartbeatError: true,
 		keepsFirstMark:         true,
 	}

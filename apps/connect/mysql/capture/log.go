@@ -9,6 +9,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/client"
 
+	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/mysql"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/binlog"
 )
@@ -20,10 +21,14 @@ type serverLog struct {
 	serverID int64
 	// identity is the server's UUID, or MariaDB's server ID.
 	identity string
+	// origins has the servers whose GTIDs count at a failover.
+	origins core.Filter
+	// hasIgnoredGTIDs is set if a failover has needed that filter.
+	hasIgnoredGTIDs bool
 }
 
 func (o *options) openLog(ctx context.Context, db *mysql.Conn) (l *serverLog, err error) {
-	l = &serverLog{db: db}
+	l = &serverLog{db: db, origins: o.origins}
 	l.Server = binlog.Server{IsMariaDB: db.Version.IsMariaDB, SilenceMax: o.silenceMax(),
 		Dial: func(ctx context.Context) (raw *client.Conn, err error) {
 			conn, err := o.connect(ctx)
@@ -134,41 +139,15 @@ func (l *serverLog) moveToEnd(ctx context.Context, p *position) error {
 	return l.locate(ctx, p)
 }
 
-// locate moves a position to the first transaction that its GTIDs lack.
-func (l *serverLog) locate(ctx context.Context, p *position) error {
-	end, err := readEnd(ctx, l.db)
-	if err != nil {
-		return err
-	}
-	theirs, err := binlog.ParseGTIDs(end.GTIDs, l.IsMariaDB)
-	if err != nil {
-		return err
-	}
-	if ours, err := binlog.ParseGTIDs(p.GTIDs, l.IsMariaDB); err != nil || !theirs.Contains(ours) {
-		return gap(fmt.Sprintf("the server lacks transactions that were captured: it has the GTIDs %q, and the "+
-			"offset has %q; a replica may still catch up", end.GTIDs, p.GTIDs))
-	}
-	found := end
-	err = l.Scan(ctx, binlog.Place{GTIDs: p.GTIDs}, func(g *binlog.Group) (bool, error) {
-		if g.GTID == (binlog.GTID{}) {
-			return true, nil
-		}
-		found = g.Start
-		return false, nil
-	})
-	if err != nil {
-		return err
-	}
-	found.GTIDs = p.GTIDs
-	p.Overlap = binlog.Place{File: end.File, Pos: end.Pos}
-	return l.moveTo(ctx, p, found)
-}
-
 // resume makes sure that the log continues a position, and moves it after a failover.
 func (l *serverLog) resume(ctx context.Context, p *position) error {
 	files, err := readFiles(ctx, l.db)
 	if err != nil {
 		return err
+	}
+	// The server lists a file that it cannot open with the size 0.
+	if p.Server == l.identity && slices.Contains(files, binlog.Place{File: p.File}) {
+		return fmt.Errorf("%w: %s cannot be opened", binlog.ErrUnreadable, p.File)
 	}
 	isFound := files.has(p.Place)
 	if isFound && p.Server == "" {
@@ -184,6 +163,9 @@ func (l *serverLog) resume(ctx context.Context, p *position) error {
 	}
 	p.Event = 0 // another server divides rows into other events
 	p.Row = 0
+	if p.Server != l.identity {
+		return l.failOver(ctx, p)
+	}
 	return l.locate(ctx, p)
 }
 
@@ -192,7 +174,8 @@ func (l *serverLog) hasMark(ctx context.Context, p *position) (bool, error) {
 		return false, nil
 	}
 	mark, err := l.MarkAt(ctx, binlog.Place{File: p.File, Pos: p.Mark.Pos})
-	if gapOf(err) != "" {
+	// In the log of another server, the place can be within an event.
+	if gapOf(err) != "" || (p.Server != l.identity && p.GTIDs != "" && errors.Is(err, binlog.ErrUnreadable)) {
 		return false, nil
 	}
 	if mark == p.Mark {
@@ -231,7 +214,7 @@ func (l *serverLog) align(ctx context.Context, p *position) (fits bool, err erro
 	var previous, next binlog.Group
 	// older is the last transaction but one. Debezium's GTIDs can lack the last, or have the next.
 	var older, last binlog.GTID
-	err = l.Scan(ctx, place, func(g *binlog.Group) (bool, error) {
+	err = l.Scan(ctx, place, p.Place, func(g *binlog.Group) (bool, error) {
 		if p.Before(g.End) {
 			next = *g
 			return false, nil

@@ -24,8 +24,9 @@ type options struct {
 	server    *mysql.Server
 	values    *values.Options
 	databases core.Filter
-	// origins has the servers in GTIDs whose rows are captured.
+	// origins has the servers in GTIDs that count at a failover, and for rows with filtersRows.
 	origins       core.Filter
+	filtersRows   bool
 	includesQuery bool
 	// readerID is the server ID under which the log is read.
 	readerID uint32
@@ -42,9 +43,11 @@ func newOptions(t *connect.Task) (*options, error) {
 	o.server, errs[1] = mysql.DatabaseServer(t)
 	o.databases, errs[2] = core.ParseFilter(c, "database")
 	o.values, errs[3] = values.NewOptions(o.Options)
-	if c.Bool("gtid.source.filter.dml.events") {
-		o.origins.Include, errs[4] = parsePatterns(c, "gtid.source.includes")
-		o.origins.Exclude, errs[5] = parsePatterns(c, "gtid.source.excludes")
+	o.filtersRows = c.Bool("gtid.source.filter.dml.events")
+	o.origins.Include, errs[4] = parsePatterns(c, "gtid.source.includes")
+	o.origins.Exclude, errs[5] = parsePatterns(c, "gtid.source.excludes")
+	if !o.filtersRows { // an invalid list then only fails to help a failover
+		clear(errs[4:])
 	}
 	return o, errors.Join(errs[:]...)
 }
@@ -91,17 +94,9 @@ func (o *options) captures(name schema.Name) bool {
 	return o.databases.Allows(name.Database) && o.Tables.Allows(name.String())
 }
 
-// isSnapshotted reports whether snapshot.mode asks for the rows of a table.
-func (o *options) isSnapshotted(name schema.Name) bool {
-	return o.hasMode("initial", "always", "initial_only", "when_needed") &&
-		(o.Snapshotted == nil || o.Snapshotted.Match(name.String()))
-}
+func (o *options) isSnapshotted(name schema.Name) bool { return o.IsSnapshotted(name.String()) }
 
-// capturesOrigin applies gtid.source.includes and its opposite to a UUID, or to DOMAIN-SERVER.
+// capturesOrigin applies gtid.source.includes and its opposite to the rows of a transaction.
 func (o *options) capturesOrigin(gtid string) bool {
-	origin, _, isMySQLs := strings.Cut(gtid, ":")
-	if !isMySQLs {
-		origin = gtid[:max(strings.LastIndexByte(gtid, '-'), 0)]
-	}
-	return gtid == "" || o.origins.Allows(origin)
+	return gtid == "" || !o.filtersRows || o.origins.Allows(originOf(gtid))
 }

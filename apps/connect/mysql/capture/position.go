@@ -36,9 +36,10 @@ type position struct {
 
 	Snapshot snapshotState                      `json:"unread,omitzero"`
 	Requests core.Requests[schema.Name, border] `json:"requests,omitzero"`
-	// Rejected has the latest failed signals, and Stale the latest changes without events.
+	// Rejected has the latest failed signals, and Unlogged the latest notes of any detail.
 	Rejected []string `json:"failed_signals,omitempty"`
-	Stale    []string `json:"stale,omitempty"`
+	Unlogged []string `json:"stale,omitempty"`
+	core.Notes
 }
 
 // partial is the written part of a transaction.
@@ -69,7 +70,7 @@ func parsePosition(f connect.Fields) (p position, err error) {
 	}
 	if p.Server != "" && f.Text(placeField) != p.Place.String() {
 		p = position{Place: binlog.Place{File: p.File, Pos: p.Pos}, Snapshot: p.Snapshot, Requests: p.Requests,
-			Rejected: p.Rejected, Stale: p.Stale}
+			Rejected: p.Rejected, Unlogged: p.Unlogged, Notes: p.Notes}
 	}
 	return p, nil
 }
@@ -79,8 +80,11 @@ type scope struct {
 	// Since is the place from which on they hold, in the log of Server.
 	Since  binlog.Place `json:"since"`
 	Server string       `json:"log_of"`
-	// Lists has the settings that choose the tables.
+	// Lists has the settings that choose the tables and columns.
 	Lists map[string]string `json:"lists"`
+	// HasStrictKeys is set if no nullable index becomes a key. It is chosen at the first start, so
+	// that the topics of an older connector keep their keys.
+	HasStrictKeys bool `json:"strict_keys,omitempty"`
 }
 
 func (o *options) partition() connect.Fields { return connect.Fields{"server": o.Prefix} }
@@ -91,13 +95,14 @@ func (o *options) scopePartition() connect.Fields {
 
 func (o *options) lists() map[string]string {
 	all := map[string]string{}
-	for _, name := range []string{"database.include", "database.exclude", "table.include", "table.exclude"} {
-		all[name] = o.Text(name + ".list")
+	for _, of := range []string{"database", "table", "column"} {
+		all[of+".include"] = o.Text(of + ".include.list")
+		all[of+".exclude"] = o.Text(of + ".exclude.list")
 	}
 	return all
 }
 
-// filter returns the stored lists for databases or tables. They were valid when they were stored.
+// filter returns the stored lists for databases, tables or columns. An earlier task accepted them.
 func (s scope) filter(of string) (f core.Filter) {
 	f.Include, _ = core.CompilePatterns(s.Lists[of+".include"])
 	f.Exclude, _ = core.CompilePatterns(s.Lists[of+".exclude"])

@@ -57,7 +57,8 @@ func (p *prepared) search(ctx context.Context, l *serverLog, commit *binlog.Grou
 	files = slices.DeleteFunc(files, func(end binlog.Place) bool { return commit.Start.Before(fileStart(end)) })
 	for count := 1; count < 2*len(files); count *= 2 {
 		*p = prepared{}
-		err := l.Scan(ctx, fileStart(files[max(len(files)-count, 0)]), func(g *binlog.Group) (bool, error) {
+		from := fileStart(files[max(len(files)-count, 0)])
+		err := l.Scan(ctx, from, commit.Start, func(g *binlog.Group) (bool, error) {
 			if !g.Start.Before(commit.Start) {
 				return false, nil
 			}

@@ -59,7 +59,7 @@ func testReplacedMaskedColumn(r *rig) {
 	r.contains(r.failure(), "has lost z and gained w")
 	r.expect(r.takeRecords())
 	r.start("column.exclude.list=")
-	r.expect(r.drain(), "b c {id:2} null {id:2,w:w}")
+	r.expect(r.drain(), "b c {id:2} null {id:2,w:w}", "b r {id:2} null {id:2,w:w}")
 }
 
 func testUnlistedTable(r *rig) {
@@ -67,7 +67,7 @@ func testUnlistedTable(r *rig) {
 	r.streaming()
 	r.streaming("table.include.list=DB.a")
 	r.streaming("table.include.list=")
-	r.contains(r.position().Stale, "[unlisted.b (removed from the lists)]")
+	r.contains(r.position().Unlogged, "[unlisted.b (removed from the lists)]")
 }
 
 func testShortWaitTimeout(r *rig) {

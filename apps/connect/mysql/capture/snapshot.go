@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -138,6 +139,18 @@ func (s *snapshots) endTable(name schema.Name, err error) error {
 	return nil
 }
 
+// followChange treats the two renames of an online schema change as changes of the original.
+func (s *snapshots) followChange(c schema.Change) {
+	from, to := cmp.Or(c.Previous, c.Name), c.Name
+	switch {
+	case s.tables.isShadow(to):
+		to = from
+	case s.tables.isShadow(from):
+		from = to
+	}
+	s.noteTableChange(from, to)
+}
+
 // noteTableChange follows DDL. A name without a table leaves the list when its turn has come, since
 // an online schema change gives it to another table.
 func (s *snapshots) noteTableChange(from, to schema.Name) {
@@ -234,4 +247,17 @@ func (s *snapshots) reportSnapshot(name schema.Name, progress *core.Progress) {
 	left := len(s.at.Snapshot.Tables) + len(s.at.Requests.Blocking)
 	s.task.Report("snapshot", fmt.Sprintf("%s, %s left, %s so far", text.Escape(name.String()),
 		text.Plural(left, "table"), text.Plural(progress.Rows, "row")))
+}
+
+// readAgain plans a snapshot of a table, unless one has yet to begin.
+func (s *snapshots) readAgain(name schema.Name) {
+	const signal = "altered table"
+	n, q := &s.at.Snapshot, &s.at.Requests
+	for i, unread := range s.unread() {
+		isWhole := i < len(n.Tables) || q.Blocking[i-len(n.Tables)].Signal == signal
+		if unread == name && isWhole && (i > 0 || n.Border == nil) {
+			return
+		}
+	}
+	q.Blocking = append(slices.Clip(q.Blocking), core.Request[schema.Name]{Signal: signal, Table: name})
 }

@@ -136,7 +136,8 @@ func (s *source) offsets() []connect.Offset {
 	}
 	all := append(s.tables.history.Offsets(), s.tables.guards.offsets(s.options.Prefix)...)
 	if len(all) > 0 || !s.isScopeStored {
-		stored := scope{binlog.Place{File: s.at.File, Pos: s.at.Pos}, s.at.Server, s.options.lists()}
+		stored := scope{binlog.Place{File: s.at.File, Pos: s.at.Pos}, s.at.Server, s.options.lists(),
+			s.tables.hasStrictKeys}
 		all = append(all, connect.Offset{Partition: s.options.scopePartition(), Position: toFields(stored)})
 		s.tables.reportTables()
 	}
@@ -152,6 +153,8 @@ func (s *source) withRemedy(err error) error {
 	case gapOf(err) != "":
 		return fmt.Errorf("changes may be missing: %w; to read all tables again, without the deletes since then, "+
 			"run: troupe connect set %s snapshot.mode=when_needed", err, name)
+	case errors.Is(err, binlog.ErrUnreadable):
+		return fmt.Errorf("%w; see the server's log, and if the file is lost, run PURGE BINARY LOGS past it", err)
 	case errors.Is(err, binlog.ErrSameID):
 		return fmt.Errorf("%w, %d: give each connector and replica its own database.server.id", err, s.options.readerID)
 	}

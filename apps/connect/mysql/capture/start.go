@@ -1,7 +1,6 @@
 package capture
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"slices"
@@ -9,6 +8,7 @@ import (
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/binlog"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -21,19 +21,30 @@ func (s *source) start(ctx context.Context) (err error) {
 		return err
 	}
 	stored := s.task.Position(s.options.partition())
+	var known scope
+	if err := fromFields(s.task.Position(s.options.scopePartition()), &known); err != nil {
+		return err
+	}
+	s.tables.hasStrictKeys = (stored == nil || known.HasStrictKeys) && !s.options.behavior.acceptsNullableKeys
 	switch {
 	case stored == nil && s.options.hasMode("recovery", "schema_only_recovery"):
 		return connect.Invalid("snapshot.mode", "recovery needs an offset: choose initial or no_data")
 	case stored == nil, core.UnfinishedSnapshot(stored) == "initial":
 		err = s.startAnew(ctx)
 	default:
-		err = s.bridgeGap(ctx, s.resume(ctx, stored))
+		err = s.bridgeGap(ctx, s.resume(ctx, stored, known))
 	}
 	if err != nil {
 		return err
 	}
+	if stored != nil {
+		s.tables.keepSharedTopics(known)
+	}
+	if err := s.tables.checkTopics(); err != nil {
+		return err
+	}
 	core.ReportNotes(s.task, "failed signals", s.at.Rejected, "")
-	s.status.reportStale()
+	s.status.reportNotes()
 	s.snapshots.reportIncremental("")
 	return s.reportFindings(ctx)
 }
@@ -59,7 +70,7 @@ func (s *source) readServer(ctx context.Context) (err error) {
 // startAnew begins without a position. It tries again if DDL runs while it reads the catalog.
 func (s *source) startAnew(ctx context.Context) (err error) {
 	const attempts = 10
-	s.at = position{Stale: s.at.Stale}
+	s.at = position{Unlogged: s.at.Unlogged, Notes: s.at.Notes}
 	for range attempts {
 		if err := s.moveToFirstPlace(ctx); err != nil {
 			return err
@@ -92,10 +103,9 @@ func (s *source) moveToFirstPlace(ctx context.Context) error {
 }
 
 // resume continues a stored position.
-func (s *source) resume(ctx context.Context, stored connect.Fields) (err error) {
-	var known scope
+func (s *source) resume(ctx context.Context, stored connect.Fields, known scope) (err error) {
 	s.at, err = parsePosition(stored)
-	if err := cmp.Or(err, fromFields(s.task.Position(s.options.scopePartition()), &known)); err != nil {
+	if err != nil {
 		return err
 	}
 	if s.options.hasMode("initial_only") && !s.at.needsSnapshot() {
@@ -113,6 +123,11 @@ func (s *source) resume(ctx context.Context, stored connect.Fields) (err error) 
 	s.at.Requests.Inherit(stored, s.tables.signalTargets(), s.status.rejectSignal)
 	s.planAddedTables(known)
 	s.noteRemovedTables(known)
+	s.judgeAllowedColumns(known)
+	if s.log.hasIgnoredGTIDs && !s.options.filtersRows {
+		s.status.note(tablestatus.MissingChanges, "all tables",
+			"only if the excluded transactions that a failover has ignored changed them")
+	}
 	return err
 }
 
@@ -125,7 +140,7 @@ func (s *source) planAddedTables(earlier scope) {
 			return false
 		}
 		if !s.options.Bool("snapshot.added.tables") {
-			s.status.noteStale(name.String(), "added to the lists without a snapshot")
+			s.status.note(tablestatus.MissingRows, name.String(), "added to the lists without a snapshot")
 		}
 		return s.options.Bool("snapshot.added.tables")
 	})
@@ -147,7 +162,7 @@ func (s *source) noteRemovedTables(earlier scope) {
 	}
 	if removed != nil {
 		slices.Sort(removed)
-		s.status.noteStale(core.Abridge(removed, ""), "removed from the lists")
+		s.status.note(tablestatus.MissingDeletes, core.Abridge(removed, ""), "removed from the lists")
 	}
 }
 
@@ -179,7 +194,7 @@ func (s *source) bridgeGap(ctx context.Context, err error) error {
 	}
 	s.task.Log.Warn("all tables are read again, and deletes since the offset are missing", "cause", string(cause))
 	s.task.Report("read again", text.Escape(string(cause)))
-	s.status.noteStale("all tables", "read again after a gap")
+	s.status.note(tablestatus.MissingDeletes, "all tables", "read again after a gap")
 	s.closeReader()
 	s.snapshots.closeView()
 	s.prepared = prepared{}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/binlog"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
@@ -36,7 +37,7 @@ func (s *source) applyStatement(ctx context.Context, e *binlog.Event) error {
 		return s.applyTruncate(e, statement.Tables)
 	default:
 		s.programs = nil
-		s.applyDDL(e, statement)
+		return s.applyDDL(e, statement)
 	}
 	return nil
 }
@@ -51,7 +52,7 @@ func (s *source) applyTruncate(e *binlog.Event, names []schema.Name) error {
 	definition := cmp.Or(s.tables.history.Table(names[0]), &schema.Table{Name: names[0]})
 	s.snapshots.noteTableChange(definition.Name, definition.Name)
 	if s.options.Skips(cdc.Truncate) {
-		s.status.noteStale(definition.Name.String(), "truncated, which skipped.operations leaves out")
+		s.judge(definition, core.RowsRemoved.Because("truncated, which skipped.operations leaves out"))
 		return nil
 	}
 	if definition.Unknown != "" {
@@ -65,11 +66,8 @@ func (s *source) applyTruncate(e *binlog.Event, names []schema.Name) error {
 	return nil
 }
 
-func (s *source) applyDDL(e *binlog.Event, statement *schema.Statement) {
-	earlier := map[schema.Name]*schema.Table{}
-	for _, name := range statement.Tables {
-		earlier[name] = s.tables.history.Table(name)
-	}
+func (s *source) applyDDL(e *binlog.Event, statement *schema.Statement) error {
+	m := newMigration(s.tables, statement)
 	changes := s.tables.applyGuarded(statement)
 	if len(changes) > 0 {
 		s.transaction.hasDDL = true
@@ -77,40 +75,55 @@ func (s *source) applyDDL(e *binlog.Event, statement *schema.Statement) {
 	}
 	s.addSchemaEvents(statement, changes, s.sourceAt(e, &table{}))
 	for _, c := range changes {
-		if current := s.tables.history.Table(c.Name); s.tables.isShadow(c.Previous) && current != nil &&
-			earlier[c.Name] != nil {
-			s.tables.history.Put(withFormerNames(current, earlier[c.Name]))
-		}
-		if old := earlier[c.Name]; c.Type == "CREATE" && old != nil && old.Unknown == "" &&
-			s.tables.isCaptured(c.Name) {
-			s.status.noteStale(c.Name.String(), "dropped by CREATE OR REPLACE")
-		}
-		s.followValues(statement, earlier[c.Name], c.Table)
-		s.followChange(c, earlier[c.Name] != nil || statement.Kind == schema.KindDatabase)
+		m.trace(c)
+		s.snapshots.followChange(c)
 	}
-	s.followMovedRows(statement)
+	hasNewTopic := false
+	for _, name := range m.names {
+		m.carryNames(name)
+		old, t := m.earlier[name], s.tables.history.Table(name)
+		isCaptured := t != nil && s.tables.isCaptured(name)
+		if !isCaptured && !m.wasCaptured[name] {
+			continue
+		}
+		hasNewTopic = hasNewTopic || !m.wasCaptured[name]
+		if t == nil || (t.Unknown != "" && old != nil) { // the old definition has the key
+			t = old
+		}
+		s.judge(t, m.changesOf(name)...)
+		if statement.MovedRows != "" {
+			s.snapshots.noteTableChange(name, name)
+		}
+	}
 	s.noteCascades(statement)
+	if hasNewTopic {
+		return s.tables.checkTopics()
+	}
+	return nil
 }
 
-// followChange informs the snapshots, and reports rows that come or go without events.
-func (s *source) followChange(c schema.Change, hasExisted bool) {
-	from, to, cause := cmp.Or(c.Previous, c.Name), c.Name, ""
-	switch {
-	case from != to && s.tables.isShadow(to): // the first half of an online schema change's swap
-		to = from
-	case from != to && s.tables.isShadow(from):
-		from = to
-	case from != to:
-		cause = "renamed to " + to.String()
-		if hasExisted || !s.tables.isCaptured(from) { // its rows replace others, or are in no topic
-			cause += s.readAltered(to)
-		}
-	case c.Table == nil && hasExisted:
-		to = schema.Name{}
-		cause = "dropped"
+// judge reports a migration unless it is harmless, and plans the snapshot that repairs copies.
+func (s *source) judge(t *schema.Table, changes ...core.Change) {
+	v := s.options.Judge(core.Migration{Table: t.Name.String(), Changes: changes,
+		HasKey: len(t.Key) > 0 && len(s.tables.keyNames(t)) > 0})
+	for _, n := range v.Notes {
+		s.status.addNote(n)
 	}
-	s.snapshots.noteTableChange(from, to)
-	if cause != "" && (s.tables.isCaptured(from) || s.tables.isCaptured(c.Name)) {
-		s.status.noteStale(from.String(), cause)
+	if v.ReadsAgain {
+		s.snapshots.readAgain(t.Name)
+	}
+}
+
+// judgeAllowedColumns handles the columns that earlier lists have left out.
+func (s *source) judgeAllowedColumns(earlier scope) {
+	lists := earlier.filter("column")
+	for _, t := range s.tables.capturedTables() {
+		var changes []core.Change
+		for _, c := range t.Columns {
+			if names := namesOf(t, &c); !allowsColumn(lists, names) && allowsColumn(s.options.Columns, names) {
+				changes = append(changes, core.ColumnAllowed.OfColumn(c.Name))
+			}
+		}
+		s.judge(t, changes...)
 	}
 }

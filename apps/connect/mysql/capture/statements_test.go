@@ -36,6 +36,7 @@ func testOnlineSchemaChange(r *rig) {
 	r.exec("CREATE TABLE a (id int PRIMARY KEY, secret text)", "INSERT INTO a VALUES (1, 'hidden')")
 	r.streaming("column.mask.with.2.chars=DB.a.secret")
 	r.exec("ALTER TABLE a RENAME COLUMN secret TO s")
+	r.expect(r.drain(), "a r {id:1} null {id:1,s:**}")
 	if r.server.IsMariaDB {
 		output, err := r.server.OnlineSchemaChange(r.Context(), r.name, "a", "ADD n int").CombinedOutput()
 		if err != nil {
@@ -53,7 +54,7 @@ func testOnlineSchemaChange(r *rig) {
 	}
 	r.exec("INSERT INTO a VALUES (2, 'hidden', 3)")
 	r.expect(r.drain(), "a c {id:2} null {id:2,s:**,n:3}")
-	if stale := r.position().Stale; stale != nil {
+	if stale := r.position().Unlogged; len(stale) != 1 {
 		r.Errorf("the swap is reported: %v", stale)
 	}
 }
@@ -63,10 +64,10 @@ func testAddedDefaults(r *rig) {
 	r.streaming()
 	r.exec("ALTER TABLE a ADD x int DEFAULT 5")
 	r.expect(r.drain())
-	r.contains(r.detail("changes without events"), "x was added with values")
+	r.contains(r.detail("changes without events"), "x was added with a default")
 	r.start("snapshot.added.defaults=true")
 	r.exec("ALTER TABLE a RENAME COLUMN x TO y, ADD n int")
-	r.expect(r.drain())
+	r.expect(r.drain(), "a r {id:1} null {id:1,y:5,n:null}")
 	r.exec("ALTER TABLE a ADD z int NOT NULL")
 	r.expect(r.drain(), "a r {id:1} null {id:1,y:5,n:null,z:0}")
 }

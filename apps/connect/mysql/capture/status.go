@@ -131,16 +131,38 @@ func (s *definitions) reportTables() {
 	}
 	s.task.Report("tables", strconv.Itoa(count))
 	s.task.Report("working copies", core.Abridge(shadows, ": left out unless table.include.list names them"))
-	s.task.Report("renamed columns",
-		core.Abridge(renamed, ": add these names to the masks and exclusions, or a reset of the offsets exposes them"))
-	s.task.Report("no such column", core.Abridge(unmatched, ": these masks and exclusions match nothing"))
+	// Each pair has the detail of all sources, and this source's released name for it.
+	for _, detail := range []string{"still excluded", "renamed columns"} {
+		s.task.Report(detail, core.Abridge(renamed,
+			": add these names to the masks and exclusions, or a reset of the offsets exposes them"))
+	}
+	for _, detail := range []string{"excludes nothing", "no such column"} {
+		s.task.Report(detail, core.Abridge(unmatched, ": these masks and exclusions match nothing"))
+	}
 }
 
-// noteStale records that a topic may differ from its table.
-func (s *reporter) noteStale(table, cause string) {
-	s.task.Log.Warn("tables need attention", "problem", text.Escape(cause), "tables", text.Escape(table))
-	s.at.Stale = core.AppendLatest(s.at.Stale, table+" ("+cause+")")
-	s.reportStale()
+// note records that a topic may differ from its table.
+func (s *reporter) note(detail, table, cause string) {
+	s.addNote(core.Note{Detail: detail, Table: table, Cause: cause})
 }
 
-func (s *reporter) reportStale() { core.ReportNotes(s.task, "changes without events", s.at.Stale, "") }
+// noteOnce is for a lasting condition.
+func (s *reporter) noteOnce(detail, table, cause string) {
+	if n := (core.Note{Detail: detail, Table: table, Cause: cause}); !s.at.Notes.Has(n) {
+		s.addNote(n)
+	}
+}
+
+func (s *reporter) addNote(n core.Note) {
+	s.at.Notes.Warn(s.task, n)
+	if n.Outcome != core.ReadAgain {
+		n.Outcome = ""
+	}
+	s.at.Unlogged = core.AppendLatest(s.at.Unlogged, n.String())
+	s.reportNotes()
+}
+
+func (s *reporter) reportNotes() {
+	s.at.Notes.Report(s.task)
+	core.ReportNotes(s.task, "changes without events", s.at.Unlogged, "")
+}

@@ -31,15 +31,51 @@ func (s *definitions) newTable(definition *schema.Table, logged *replication.Tab
 	if err != nil {
 		return nil, err
 	}
-	described, err := s.options.describeTable(protected, logged, s.sourceSchema)
+	described, err := s.options.describeTable(s.withKey(protected), logged, s.sourceSchema)
 	if err != nil {
 		return nil, err
+	}
+	if described.Key == nil && s.hasStrictKeys && s.options.Text("key.partitioning") != "bytes" {
+		described.Partition = new(int32) // events without a key keep their order only in one partition
+	}
+	if !slices.Equal(s.withKey(definition).Key, definition.IdentifyingKey()) && s.options.CustomKey(described) == nil {
+		described.Findings = append(described.Findings,
+			core.Finding{Detail: core.KeyNotUnique, Subject: described.String() + " (its key can be NULL)"})
 	}
 	s.status.found.Report(s.task, described)
 	name := definition.Name
 	return &table{Table: described, name: name, definition: definition, logged: logged, fullName: name.String(),
 		hasSignals:    s.options.IsSignalTable(name.Database, name.Table),
 		boxedDatabase: name.Database, boxedName: name.Table}, nil
+}
+
+// withKey returns a definition with the key that applies unless message.key.columns has another.
+func (s *definitions) withKey(t *schema.Table) *schema.Table {
+	keyed := *t
+	if s.hasStrictKeys {
+		keyed.Key = t.IdentifyingKey()
+	}
+	return &keyed
+}
+
+// keyNames returns the columns in the keys of a table's events.
+func (s *definitions) keyNames(t *schema.Table) (names []string) {
+	bare := &core.Table{Schema: t.Name.Database, Name: t.Name.Table}
+	for _, c := range t.Columns {
+		bare.Columns = append(bare.Columns, &core.Column{Name: c.Name})
+	}
+	for _, i := range s.options.CustomKey(bare) {
+		names = append(names, t.Columns[i].Name)
+	}
+	if names == nil {
+		return s.withKey(t).Key
+	}
+	return names
+}
+
+// allowsColumn applies lists to the result of [namesOf].
+func allowsColumn(lists core.Filter, names []string) bool {
+	return lists.Allows(names[0]) && !slices.ContainsFunc(names, lists.Exclude.Match)
 }
 
 // describeTable chooses a table's fields, masks and schemas.
@@ -56,7 +92,7 @@ func (o *options) describeTable(definition *schema.Table, logged *replication.Ta
 	t.Source = source
 	for i, c := range t.Columns {
 		names := namesOf(definition, &definition.Columns[i])
-		if c.Codec.IsOmitted || !o.Columns.Allows(names[0]) || slices.ContainsFunc(names, o.Columns.Exclude.Match) {
+		if c.Codec.IsOmitted || !allowsColumn(o.Columns, names) {
 			continue
 		}
 		t.Fields = append(t.Fields, i)
@@ -94,6 +130,7 @@ func withFormerNames(t, earlier *schema.Table) *schema.Table {
 	union := func(a, b []string) []string { return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b)))) }
 	named := *t
 	named.FormerNames = union(t.FormerNames, earlier.FormerNames)
+	named.UsedNames = union(t.UsedNames, earlier.UsedNames)
 	named.Columns = slices.Clone(t.Columns)
 	for i, c := range t.Columns {
 		for _, name := range append([]string{c.Name}, c.FormerNames...) {

@@ -5,27 +5,32 @@ import (
 	"strings"
 )
 
-// Converted returns the columns of t in which the statement may have changed the values of old.
-func (s *Statement) Converted(old, t *Table) (columns []string) {
-	for _, c := range t.Columns {
-		at := old.Position(c.Name)
-		for _, name := range slices.Backward(c.FormerNames) {
-			if at < 0 {
-				at = old.Position(name)
-			}
-		}
-		isRefilled := slices.ContainsFunc(s.defined, func(e columnEdit) bool {
-			if e.replaces == "" {
-				return e.Name == c.Name && !e.isOptional
-			}
-			return e.Name == c.Name && e.IsGenerated
+// Vacated returns the names of the columns that the statement drops, renames or computes anew.
+func (s *Statement) Vacated(old *Table) (names []string) {
+	for _, c := range old.Columns {
+		isRedefined := slices.ContainsFunc(s.defined, func(e columnEdit) bool {
+			return strings.EqualFold(e.replaces, c.Name) && (e.Name != c.Name || e.IsGenerated)
 		})
-		if at >= 0 && (isRefilled || !c.keepsValuesOf(&old.Columns[at], s.isStrict)) {
-			columns = append(columns, c.Name)
+		if isRedefined || slices.ContainsFunc(s.patches, func(p patch) bool { return p.vacates(c) }) {
+			names = append(names, c.Name)
 		}
 	}
-	return columns
+	return names
 }
+
+func (p patch) vacates(c Column) bool {
+	name := c.Name
+	if !strings.EqualFold(p.column, name) {
+		return false
+	}
+	if p.change != nil {
+		p.change(&c)
+	}
+	return p.change == nil || c.Name != name
+}
+
+// KeepsValues reports whether every value survives when the statement turns old into c.
+func (s *Statement) KeepsValues(old, c *Column) bool { return c.keepsValuesOf(old, s.isStrict) }
 
 // keepsValuesOf reports whether every value survives the change from old. A strict session refuses
 // what is out of range, but still rounds numbers and times, and cuts blanks.

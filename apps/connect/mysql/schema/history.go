@@ -181,7 +181,11 @@ func (h *History) create(name, like Name, e *edit) []Change {
 	if like.Table != "" {
 		old = h.Table(like)
 	}
-	return h.record(Change{Type: verbCreate, Name: name, Table: h.edited(name, old, e)})
+	t := h.edited(name, old, e)
+	if like.Table != "" {
+		t.FormerNames = withFormerName(t.FormerNames, like.String(), name.String())
+	}
+	return h.record(Change{Type: verbCreate, Name: name, Table: t})
 }
 
 // alter edits tables one after another. names has the old and the new name of each.

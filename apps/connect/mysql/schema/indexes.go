@@ -83,3 +83,17 @@ func chooseKey(t *Table, current []string) (key []string) {
 	}
 	return key
 }
+
+// IdentifyingKey returns Key unless it can be null, or else the first unique index that cannot.
+func (t *Table) IdentifyingKey() []string {
+	mayBeNull := func(name string) bool { return t.Position(name) < 0 || t.Columns[t.Position(name)].IsNullable }
+	if !slices.ContainsFunc(t.Key, mayBeNull) {
+		return t.Key
+	}
+	for _, x := range t.Indexes {
+		if x.IsUnique && !slices.ContainsFunc(x.Columns, mayBeNull) {
+			return x.Columns
+		}
+	}
+	return nil
+}

@@ -121,7 +121,7 @@ func withNullability(t *Table, logged []loggedColumn) *Table {
 // such as their defaults.
 func (s *Server) rebuild(old *Table, logged []loggedColumn, key []uint64) *Table {
 	t := &Table{Name: old.Name, Charset: old.Charset, Comment: old.Comment, IsVersioned: old.IsVersioned,
-		FormerNames: old.FormerNames}
+		FormerNames: old.FormerNames, UsedNames: old.UsedNames}
 	for _, l := range logged {
 		c := l.column()
 		if at := old.Position(l.name); at >= 0 && s.fits(&old.Columns[at], &l) {

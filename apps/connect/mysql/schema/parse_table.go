@@ -201,6 +201,7 @@ func (p *parser) alterTable(s *Statement) {
 		p.fail()
 	}
 	s.defined = e.columns
+	s.patches = e.patches
 	if s.apply == nil {
 		s.apply = func(h *History) []Change { return h.alter([]Name{from, to}, e) }
 	}

@@ -137,7 +137,8 @@ func TestFormerNamesSurviveLaterDDL(t *testing.T) {
 	h := after(t, someServer(), `CREATE TABLE a (id int, x int); ALTER TABLE a CHANGE x y int FIRST, RENAME b;
 		ALTER TABLE b RENAME COLUMN y TO z; ALTER TABLE b MODIFY z text; CREATE TABLE c LIKE b; ALTER TABLE c ?`)
 	for _, table := range restored(t, h.server, h.Offsets()).Tables() {
-		equal(t, fmt.Sprint(table.FormerNames, table.Columns[0].FormerNames), "[shop.a] [x y]")
+		want := map[string]string{"b": "[shop.a] [x y]", "c": "[shop.a shop.b] [x y]"}[table.Name.Table]
+		equal(t, fmt.Sprint(table.FormerNames, table.Columns[0].FormerNames), want)
 	}
 }
 

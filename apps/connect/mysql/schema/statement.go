@@ -50,6 +50,8 @@ type Statement struct {
 	source lexer
 	// defined has the columns that an ALTER TABLE adds or replaces.
 	defined []columnEdit
+	// patches has its other changes of columns.
+	patches []patch
 	// isStrict is set if an ALTER TABLE would have failed for a value out of range.
 	isStrict bool
 	// apply is nil if no definition changes.

@@ -32,7 +32,11 @@ type Table struct {
 	// IsSequence marks a sequence of MariaDB. The log has rows for it, but it has no Columns here.
 	IsSequence bool `json:"sequence,omitempty"`
 	// FormerNames has the first and the latest names before renames, each as DATABASE.TABLE.
+	// The model of CREATE TABLE LIKE counts too, so that its masks apply to the copy.
 	FormerNames []string `json:"formerNames,omitempty"`
+	// UsedNames has the names of earlier columns, whose values copies may still have. DDL does not
+	// carry it over: the source sets it after each statement.
+	UsedNames []string `json:"usedNames,omitempty"`
 	// Unknown is the reason why the definition is not known. Only names are set beside it: Columns
 	// has those that had FormerNames.
 	Unknown string `json:"unknown,omitempty"`

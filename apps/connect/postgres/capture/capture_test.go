@@ -282,7 +282,8 @@ func testStatus(r *rig) {
 	})
 	facts, err := inspect(r.Context(), r.task())
 	r.must(err)
-	r.equal(strings.Join(slices.Sorted(maps.Keys(facts)), ","), "hint,publications,retained WAL,slot,unconfirmed WAL")
+	r.equal(strings.Join(slices.Sorted(maps.Keys(facts)), ","),
+		"hint,publications,retained WAL,slot,unconfirmed WAL,while stopped")
 	r.equal(facts["slot"], "status (active)")
 	r.contains(facts["hint"], "troupe connect delete shop --purge")
 

@@ -194,6 +194,8 @@ func (d *database) addSideEffects(ctx context.Context, facts map[string]string, 
 	}
 	if publications != "" {
 		facts["publications"] = publications
+		facts["while stopped"] = "if a captured table loses its primary key, PostgreSQL refuses its updates and " +
+			"deletes until the connector runs again: give it REPLICA IDENTITY FULL first"
 	}
 	if isSynchronous {
 		facts["synchronous standby"] = "commits can wait for the connector instead of a standby: name the standbys in synchronous_standby_names"

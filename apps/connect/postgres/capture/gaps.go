@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 )
 
 // A topic can lack changes if its table joins the capture late, or is not published for a while.
@@ -124,7 +125,7 @@ func (s *tableState) passGaps(l *listing) {
 	const unpublished = "only if the publication has left out changes when it was altered"
 	if !s.readsOnce {
 		// In edition 0.4, too, a publication's options do not override no_data.
-		if s.options.behavior.reportsGaps && !s.options.Has(gapsSetting) && !readsAtFirst(s.options.Config) {
+		if s.options.behavior.reportsGaps && !s.options.Has(gapsSetting) && !s.options.ReadsRows() {
 			for _, t := range l.captured {
 				if s.at.Published.isRevised(t.publication, l.published) {
 					s.warnMissed(t.String(), unpublished)
@@ -157,7 +158,5 @@ func (s *tableState) passGaps(l *listing) {
 
 // warnMissed notes that a table's topic may lack changes.
 func (s *tableState) warnMissed(table, which string) {
-	s.task.Log.Warn("a topic may lack changes of its table", "table", table, "missing", which)
-	s.at.Missed = core.AppendLatest(s.at.Missed, table+" ("+which+")")
-	s.reportNotes()
+	s.at.Notes.Warn(s.task, core.Note{Detail: tablestatus.MissingChanges, Table: table, Cause: which})
 }

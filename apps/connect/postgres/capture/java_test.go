@@ -51,6 +51,7 @@ func testMasks(r *rig) {
 		"column.mask.hash.MD2.with.salt.s=.*": "algorithm is not supported"} {
 		r.contains(check(r.Context(), r.task(setting)), want)
 	}
+	r.contains(check(r.Context(), r.task("strict.masks=true", "column.mask.with.3.chars=.*")), "is no text column")
 	r.start("tombstones.on.delete=false", "column.mask.with.3.chars=public.a.(stars|id)", "column.mask.hash.SHA-256.with.salt.pep.per=public.a.one",
 		"column.mask.hash.v2.MD5.with.salt.pepper=public.a.two", "column.truncate.to.3.chars=public.a.*")
 	const row = "{id:1,stars:***,one:991453490566,two:473cb510ebc4f63e5d6330bb37fb89fd,short:zwö,bytes:YWJj}"

@@ -74,8 +74,8 @@ func (s *tableState) compareKeys(old, next layout, t *listed) {
 	isRelabeled := slices.ContainsFunc(t.attributes, func(a attribute) bool { return a.Key != "" && old.Enums[a.Type].isRenamed(a.labels) })
 	switch {
 	case isRelabeled, old.KeyForm != 0 && old.KeyForm != next.KeyForm:
-		s.warnStale(t.String(), "the key has another form, so rows can stay under their old keys")
+		s.judge(t, core.KeyChanged.Because(core.OtherKeyForm))
 	case old.KeySchema != 0 && old.KeySchema != next.KeySchema:
-		s.warnStale(t.String(), "only if its topic is compacted: the key has another schema, so tombstones miss older records")
+		s.judge(t, core.KeyChanged.Because(core.OtherKeySchema))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 )
 
 // known is what the offset keeps of a table, since the catalog can lose it.
@@ -112,22 +113,17 @@ func (s *tableState) warnInsertsOnly(old membership, t *listed) {
 
 // warnStale notes that a table's topic may lack deletes.
 func (s *tableState) warnStale(table, cause string) {
-	s.task.Log.Warn("a topic may lack deletes, so copies can have rows that are gone", "table", table, "cause", cause)
-	s.noteStale(table, cause)
+	s.at.Notes.Warn(s.task, core.Note{Detail: tablestatus.MissingDeletes, Table: table, Cause: cause})
 }
 
 func (s *tableState) noteStale(table, cause string) {
-	s.at.Stale = core.AppendLatest(s.at.Stale, table+" ("+cause+")")
-	s.reportNotes()
+	s.at.Notes.Add(s.task, core.Note{Detail: tablestatus.MissingDeletes, Table: table, Cause: cause})
 }
 
 // reportNotes puts the position's lists of tables in the status.
 func (s *tableState) reportNotes() {
-	core.ReportNotes(s.task, "missing deletes", s.at.Stale, ": copies can have rows that are gone")
-	core.ReportNotes(s.task, "missing rows", s.at.Lacking, ": copies lack the rows that the partition had by then")
-	core.ReportNotes(s.task, "missing changes", s.at.Missed, ": a signal can read the present rows")
+	s.at.Notes.Report(s.task)
 	core.ReportNotes(s.task, "failed signals", s.at.Rejected, "")
-	core.ReportNotes(s.task, "altered columns", s.at.Altered, "")
 }
 
 // reportFindings reports those of a table that still exists.

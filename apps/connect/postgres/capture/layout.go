@@ -67,6 +67,8 @@ type layout struct {
 	// Columns has the hashes for each attribute. A dropped column keeps its last ones. One that the
 	// lists leave out loses that of its type, so that its return is noticed.
 	Columns []byte `json:"columns"`
+	// Renamed has the hashes of the names that columns had before renames.
+	Renamed [][]byte `json:"renamed,omitempty"`
 	// Versions and Files are hashes too. Both change if ALTER COLUMN TYPE rewrites the rows, while
 	// TRUNCATE changes only the files.
 	Versions uint32 `json:"versions"`
@@ -132,7 +134,17 @@ func (o *options) nextLayout(old layout, t *listed) layout {
 			next.Columns = append(next.Columns, make([]byte, columnBytes)...)
 		}
 	}
+	for i := 0; i+columnBytes <= min(len(old.Columns), len(next.Columns)); i += columnBytes {
+		name := old.Columns[i : i+hashBytes]
+		if !bytes.HasPrefix(next.Columns[i:], name) && !hasName(next.Renamed, name) {
+			next.Renamed = append(slices.Clip(next.Renamed), name)
+		}
+	}
 	return next
+}
+
+func hasName(columns [][]byte, name []byte) bool {
+	return slices.ContainsFunc(columns, func(hashes []byte) bool { return bytes.HasPrefix(hashes, name) })
 }
 
 func versionsOf(attributes []attribute) uint32 {
@@ -143,44 +155,61 @@ func versionsOf(attributes []attribute) uint32 {
 	return checksum(versions)
 }
 
-// changeSince names the change since an old layout that has altered a table's rows. filled names a
-// new column whose default the rows have got without a rewrite.
-func (o *options) changeSince(old layout, t *listed, excluded exclusions) (change, filled string) {
-	isRewritten, before := checksum(t.file, t.files) != old.Files, slices.Collect(slices.Chunk(old.Columns, columnBytes))
+// changesSince returns what has happened to a table since an old layout. The status names the last
+// harmful change, so the columns come last.
+func (o *options) changesSince(old layout, t *listed, excluded exclusions) (changes []core.Change) {
+	isRewritten := checksum(t.file, t.files) != old.Files
+	before := slices.Collect(slices.Chunk(old.Columns, columnBytes))
+	switch {
+	case isRewritten && versionsOf(t.attributes[:min(len(before), len(t.attributes))]) != old.Versions:
+		changes = append(changes, core.ValuesChanged.Because("a column was rewritten"))
+	case t.keyIndex.replaces(old.Key):
+		changes = append(changes, core.ValuesChanged.Because("the key was dropped and added again"))
+	case t.hasLogged(old.Unlogged):
+		changes = append(changes, core.ValuesChanged.Because("an unlogged partition was made logged"))
+	}
 	for i, a := range t.attributes {
-		now := a.hashes()
-		hasName := func(other []byte) bool { return bytes.HasPrefix(other, now[:hashBytes]) }
 		switch {
 		case !o.isSent(t, excluded, i):
-		case i >= len(before) && slices.ContainsFunc(before, hasName):
-			change = a.Name + " was replaced"
-		case i >= len(before) && slices.ContainsFunc(t.attributes[len(before):i], func(a attribute) bool { return a.Type == 0 }):
-			change = a.Name + " may have been added, dropped and added again"
-		case i >= len(before) && isRewritten:
-			change = a.Name + " was added with values"
-		case i >= len(before) && a.IsFilled:
-			filled = a.Name
-		case i >= len(before):
-		case bytes.Equal(before[i][hashBytes:], make([]byte, hashBytes)) && !bytes.Equal(now, before[i]):
-			change = a.Name + " was left out so far"
-		case !hasName(before[i]):
-			change = a.Name + " is a new name"
-		case !bytes.Equal(now, before[i]):
-			change = a.Name + " has another type"
-		case old.Enums[a.Type].isRenamed(a.labels):
-			change = a.Name + " has a renamed label"
+		case i < len(before):
+			changes = append(changes, a.changeSince(before[i], old.Enums[a.Type]))
+		default:
+			used := slices.Concat(before, old.Renamed)
+			changes = append(changes, a.addition(used, t.attributes[len(before):i], isRewritten))
 		}
 	}
-	if change == "" && isRewritten && versionsOf(t.attributes[:min(len(before), len(t.attributes))]) != old.Versions {
-		change = "a column was rewritten"
+	return changes
+}
+
+// changeSince compares a column with its old hashes and labels.
+func (a attribute) changeSince(old []byte, labels enumLayout) core.Change {
+	switch now := a.hashes(); {
+	case bytes.Equal(old[hashBytes:], make([]byte, hashBytes)) && !bytes.Equal(now, old):
+		return core.ColumnAllowed.OfColumn(a.Name)
+	case !bytes.HasPrefix(old, now[:hashBytes]):
+		return core.ColumnRenamed.OfColumn(a.Name)
+	case !bytes.Equal(now, old):
+		return core.ValuesChanged.Because(a.Name + " has another type")
+	case labels.isRenamed(a.labels):
+		return core.ValuesChanged.Because(a.Name + " has a renamed label")
 	}
-	if change == "" && t.keyIndex.replaces(old.Key) {
-		change = "the key was dropped and added again"
+	return core.ColumnKept.OfColumn(a.Name)
+}
+
+// addition describes a new column. old has the hashes of all earlier names, and between has the
+// other new columns before it.
+func (a attribute) addition(old [][]byte, between []attribute, isRewritten bool) core.Change {
+	switch {
+	case hasName(old, a.hashes()[:hashBytes]):
+		return core.ColumnReplaced.OfColumn(a.Name)
+	case slices.ContainsFunc(between, func(other attribute) bool { return other.Type == 0 }):
+		return core.ColumnReplaced.Because(a.Name + " may have been added, dropped and added again")
+	case isRewritten:
+		return core.ColumnFilled.OfColumn(a.Name)
+	case a.IsFilled:
+		return core.DefaultAdded.OfColumn(a.Name)
 	}
-	if change == "" && t.hasLogged(old.Unlogged) {
-		change = "an unlogged partition was made logged"
-	}
-	return change, filled
+	return core.ColumnAdded.OfColumn(a.Name)
 }
 
 // compareLayouts brings the position's layouts up to the latest listing. A table without one, as in
@@ -200,14 +229,8 @@ func (s *tableState) compareLayouts() {
 	for oid, t := range l.captured {
 		old, isKnown := s.at.Layouts[oid]
 		next := s.options.nextLayout(old, t)
-		switch change, filled := s.options.changeSince(old, t, next.Excluded); {
-		case !isKnown:
-		case change != "":
-			next.IsAltered = s.warnAltered(t, change) || next.IsAltered
-		case filled != "" && s.options.Bool("snapshot.added.defaults"):
-			next.IsAltered = s.warnAltered(t, filled+" was added with a default") || next.IsAltered
-		case filled != "": // instant in the source, so it must not pause the stream
-			s.noteAltered(t, filled+" was added with a default", "not read again without snapshot.added.defaults, so copies lack it in older rows")
+		if isKnown {
+			next.IsAltered = s.judge(t, s.options.changesSince(old, t, next.Excluded)...) || next.IsAltered
 		}
 		s.compareKeys(old, next, t)
 		all[oid] = next
@@ -216,30 +239,11 @@ func (s *tableState) compareLayouts() {
 	s.reportRenamedExclusions(l)
 }
 
-// warnAltered reports a change of columns, and returns whether the table is to be read again.
-func (s *tableState) warnAltered(t *listed, change string) (readsAgain bool) {
-	outcome := "not read again, so copies differ"
-	switch {
-	case !t.hasKey:
-		outcome += ": without a key, its rows would repeat"
-	case !readsAtFirst(s.options.Config):
-		outcome += ": snapshot.mode is " + s.options.Text("snapshot.mode")
-	case !s.options.isSnapshotted(t):
-		outcome += ": snapshot.include.collection.list lacks it"
-	case !s.options.Bool("snapshot.altered.tables") && !s.options.Bool("snapshot.added.defaults"):
-		outcome += ": snapshot.altered.tables is false"
-	default:
-		outcome = "read again"
-		readsAgain = true
-	}
-	s.noteAltered(t, change, outcome)
-	return readsAgain
-}
-
-func (s *tableState) noteAltered(t *listed, change, outcome string) {
-	s.task.Log.Warn("a change of columns has altered rows without events", "table", t.String(), "change", change, "outcome", outcome)
-	s.at.Altered = core.AppendLatest(s.at.Altered, t.String()+" ("+change+"; "+outcome+")")
-	s.reportNotes()
+// judge reports a migration unless it is harmless, and returns whether to read the table again.
+func (s *tableState) judge(t *listed, changes ...core.Change) (readsAgain bool) {
+	v := s.options.Judge(core.Migration{Table: t.String(), HasKey: t.hasKey, Changes: changes})
+	s.at.Notes.Warn(s.task, v.Notes...)
+	return v.ReadsAgain
 }
 
 // restartAltered makes a snapshot read the altered tables from their beginning. Each table that it
@@ -253,9 +257,11 @@ func (s *tableState) restartAltered(l *listing) {
 			continue
 		}
 		_, isRead := s.read[oid]
-		hasRows = hasRows || s.options.Overrides[t.String()] != "" // its query may never read a row that changes
+		// A table's own query may never read a row that changes.
+		hasRows = hasRows || s.options.Overrides[t.String()] != ""
 		isPartial := hasRows && (!isRead || old.IsPartial)
 		kept := layout{Columns: old.Columns, Key: old.Key, Excluded: old.Excluded, IsReading: hasRows, IsPartial: isPartial}
+		kept.Renamed = old.Renamed
 		s.at.Layouts[oid] = s.options.nextLayout(kept, t)
 		if hasRows {
 			s.setRead(oid, t.membership)

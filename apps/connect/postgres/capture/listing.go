@@ -9,7 +9,6 @@ import (
 
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/internal/format/text"
-	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // membership is the OID of a table's entry in a publication, so it changes if the table has left it
@@ -114,7 +113,7 @@ func (d *database) readTables(ctx context.Context, begun []uint32) (all map[uint
 				AND (relreplident = 'd' AND i.indisprimary OR relreplident = 'i' AND i.indisreplident)
 			LEFT JOIN (SELECT oid, relfilenode AS file FROM pg_class) k ON k.oid = coalesce(i.indexrelid, p.indexrelid)
 		WHERE relkind IN ('r', 'p') AND c.oid >= 16384 AND relpersistence <> 't' AND nspname <> 'information_schema'
-			AND relname <> 'spatial_ref_sys'`, []any{readsAtFirst(d.Config), begun},
+			AND relname <> 'spatial_ref_sys'`, []any{d.ReadsRows(), begun},
 		[]any{&l.oid, &l.schema, &l.name, &l.isPartitioned, &l.root, &l.hasIdentity, &l.hasKey, &l.isOwned, &l.obstacle, &l.fullKey,
 			&l.isDeferred, &l.file, &link, &l.keyIndex.OID, &l.keyIndex.File, &l.attributes, &p.isUnlogged, &p.isAttached, &l.names}, func() {
 			l.names = append(l.names, l.String())
@@ -141,12 +140,6 @@ func (d *database) readTables(ctx context.Context, begun []uint32) (all map[uint
 		}
 	}
 	return all, err
-}
-
-// readsAtFirst reports whether the first start reads the rows that exist.
-func readsAtFirst(c connect.Config) bool {
-	mode := c.Text("snapshot.mode")
-	return mode != "no_data" && mode != "never"
 }
 
 // choose returns the tables that the settings name. A partitioned table stands for its partitions

@@ -11,10 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
-// isSnapshotted reports whether snapshot.mode applies to a table.
-func (o *options) isSnapshotted(t fmt.Stringer) bool {
-	return readsAtFirst(o.Config) && (o.Snapshotted == nil || o.Snapshotted.Match(t.String()))
-}
+func (o *options) isSnapshotted(t fmt.Stringer) bool { return o.IsSnapshotted(t.String()) }
 
 // selectFrom returns a query with a result for each column of a table, from a user's query that
 // has some of them.

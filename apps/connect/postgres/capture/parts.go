@@ -64,18 +64,17 @@ func (s *tableState) compareParts(old known, t *listed) {
 	}
 	cause, isRewritten := t.arrivalSince(old)
 	if isRewritten || slices.ContainsFunc(old.Files, isGone) {
-		s.warnStale(t.String(), partGoneCause)
+		s.judge(t, core.RowsRemoved.Because(partGoneCause))
 	}
 	if old.Links != 0 && old.Links != t.links && slices.Equal(old.Files, t.files) {
-		s.warnStale(t.String(), "a partition was detached and attached again, and its changes meanwhile have no events")
+		s.judge(t, core.RowsRemoved.Because(
+			"a partition was detached and attached again, and its changes meanwhile have no events"))
 	}
 	if cause == "" && isRewritten && !s.at.Layouts[t.oid].IsAltered {
 		cause = "only if a rewritten partition was unlogged"
 	}
 	if cause != "" {
-		s.task.Log.Warn("a topic may lack the rows that a partition has brought", "table", t.String(), "cause", cause)
-		s.at.Lacking = core.AppendLatest(s.at.Lacking, t.String()+" ("+cause+")")
-		s.reportNotes()
+		s.judge(t, core.PartitionAttached.Because(cause))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
@@ -52,7 +53,7 @@ func (r *stream) describe(ctx context.Context, described pglogrepl.RelationMessa
 	}
 	if name := r.tables.unknownColumn(t); name != "" {
 		l := r.at.Layouts[oid]
-		l.IsAltered = r.tables.warnAltered(now, name+" was altered right after it was written")
+		l.IsAltered = r.tables.judge(now, core.ValuesChanged.Because(name+" was altered right after it was written"))
 		r.tables.setLayout(oid, l)
 	}
 	return t, nil

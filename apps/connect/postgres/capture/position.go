@@ -60,22 +60,15 @@ type position struct {
 	// Tables lists those that have been read, as OID:MEMBERSHIP between commas. If it is nil, as in
 	// an offset of Debezium, all count as read.
 	Tables *string `json:"tables"`
-	// Known describes the captured tables. Stale names the latest whose topics may lack deletes, with
-	// the cause. Both are replaced, never changed.
+	// Known describes the captured tables. It is replaced, never changed.
 	Known map[uint32]known `json:"known"`
-	Stale []string         `json:"missing_deletes"`
-	// Lacking names the latest whose topics may lack rows, like Stale.
-	Lacking []string `json:"missing_rows"`
-	// Missed names the latest whose topics may lack any kind of change, like Stale.
-	Missed []string `json:"missing_changes"`
+	core.Notes
 	// ReadsOnce makes false the default of snapshot.after.gaps after a rollback to release 0.5.0.
 	ReadsOnce bool `json:"reads_once"`
 	// Former has the tables that have left their topics. It is replaced, never changed.
 	Former []formerTable `json:"former_tables"`
-	// Layouts describes the columns of the captured tables. Altered names the latest whose rows a
-	// change of columns has altered. Both are replaced, never changed.
+	// Layouts describes the columns of the captured tables. It is replaced, never changed.
 	Layouts map[uint32]layout `json:"layouts"`
-	Altered []string          `json:"altered_columns"`
 	// IsSnapshot is set while tables are being read.
 	IsSnapshot bool `json:"snapshot_running"`
 	// Border is nil unless a table has been read in part.

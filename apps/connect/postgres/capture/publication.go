@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -185,7 +184,11 @@ func (d *database) list(ctx context.Context, p *publication, mayAlter bool, begu
 		return nil, err
 	}
 	chosen := d.choose(all)
-	if err := core.CheckTopicNames(chosen); err != nil {
+	var names [][2]string
+	for _, t := range chosen {
+		names = append(names, [2]string{t.schema, t.name})
+	}
+	if err := d.CheckTopicNames(names); err != nil {
 		return nil, err
 	}
 	if (d.manages(p) || d.extends(p)) && mayAlter {

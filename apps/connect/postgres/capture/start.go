@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	core "github.com/troupe-broker/troupe/apps/connect/capture"
 )
 
 // launch spawns the goroutines. It waits only briefly for a new slot, which waits for open
@@ -72,7 +74,7 @@ func (s *source) prepare(ctx context.Context) (begin func() (*snapshot, error), 
 	s.at.Database = s.db.identity
 	s.at.Slot = s.options.slot
 	if isNew {
-		s.at.IsSnapshot = readsAtFirst(s.options.Config)
+		s.at.IsSnapshot = s.options.ReadsRows()
 		s.at.LSN = state.confirmed
 	}
 	if state.exists && len(s.task.Offsets) == 0 {
@@ -119,7 +121,8 @@ func (s *source) resume(ctx context.Context) (state slot, err error) {
 		if s.at.Database != s.db.identity {
 			s.at.Layouts = nil // its tables have other OIDs
 		}
-		*s.at = position{Stale: s.at.Stale, Missed: s.at.Missed, ReadsOnce: s.at.ReadsOnce, Layouts: s.at.Layouts}
+		*s.at = position{Notes: core.Notes{Stale: s.at.Stale, Missed: s.at.Missed}, ReadsOnce: s.at.ReadsOnce,
+			Layouts: s.at.Layouts}
 		s.tables.noteStale("all tables", "read again after a gap")
 		clear(s.tables.read)
 	}

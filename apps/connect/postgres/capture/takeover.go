@@ -99,7 +99,7 @@ func (s *source) keepWaitingChanges(l *listing) {
 	case s.tables.publication.isMissing:
 		s.tables.warnStale("all tables",
 			"only if the slot had a reader before: its waiting changes cannot be read without their publication")
-	case !readsAtFirst(s.options.Config), s.tables.publication.isOurs &&
+	case !s.options.ReadsRows(), s.tables.publication.isOurs &&
 		s.options.Text("snapshot.mode") == "initial_only":
 	case s.tables.publication.isOurs:
 		s.at.OnlyDeletes = true
