@@ -219,6 +219,8 @@ func connectorJobs() []*job {
 			job{name: "worker", packages: "sdk/connect/... apps/connect/rest", watches: runtime}),
 		group(job{name: "pipelines", packages: "tests/connect", watches: workers},
 			job{name: "debezium", run: "EqualDebeziums", watches: capture},
+			job{name: "migrations", run: "TestMigrations", watches: capture +
+				"apps/connect/mysql apps/connect/postgres"},
 			job{name: "takeover-mysql", run: "TakeoverOfMySQL", watches: "apps/connect/takeover"},
 			job{name: "takeover-postgres", run: "Takeover", watches: "apps/connect/takeover"},
 			job{name: "failover", run: "Failover", env: allRounds},
