@@ -71,6 +71,10 @@ func TestRegionOfAnIAMLogin(t *testing.T) {
 	for _, c := range []struct{ host, variable, profile, want string }{
 		{mskBroker, "us-east-2", "us-west-2", "/eu-west-1/"},
 		{"a.elb.eu-north-1.amazonaws.com:9098", "us-east-2", "", "/eu-north-1/"},
+		{"b-1.eu-west-1.example.com:9098", "us-east-2", "", "/eu-west-1/"},
+		{"msk-ap-southeast-2a.example.com:9098", "", "", "/ap-southeast-2/"},
+		{"b-1.us-gov-west-1.example.com:9098", "", "", "/us-gov-west-1/"},
+		{"b.eu-broker-1.example.com:9098", "us-east-2", "", "/us-east-2/"},
 		{broker, "us-east-2", "us-west-2", "/us-east-2/"},
 		{broker, "", "us-west-2", "/us-west-2/"},
 		{broker, "", "", "set AWS_REGION"},

@@ -28,6 +28,9 @@ var (
 	regionName = regexp.MustCompile(`^` + regionPattern + `$`)
 	// regionalHost matches any name in a region.
 	regionalHost = regexp.MustCompile(`\.(` + regionPattern + `)\.amazonaws\.com(?:\.cn)?$`)
+	// regionInName finds a region in a custom name. It must not match a label such as msk-broker-1.
+	regionInName = regexp.MustCompile(
+		`(?:af|ap|ca|cn|eu|il|me|mx|sa|us)(?:-gov|-iso[a-z]?)?-(?:central|north|south|east|west)+-\d`)
 	// mskHost matches the names of MSK's brokers. Anybody can have other hosts in amazonaws.com.
 	mskHost = regexp.MustCompile(`^[a-z0-9.-]+\.kafka(?:-serverless)?\.(` + regionPattern +
 		`)\.amazonaws\.com(?:\.cn)?$`)
@@ -102,7 +105,8 @@ func (m *iam) region(address string) string {
 	if parts := regionalHost.FindStringSubmatch(hostOf(address)); parts != nil {
 		return parts[1]
 	}
-	if region := cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")); region != "" {
+	named := regionInName.FindString(hostOf(address))
+	if region := cmp.Or(named, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")); region != "" {
 		return region
 	}
 	return FindAWSRegion(m.identity.Profile)

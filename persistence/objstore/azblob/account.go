@@ -74,7 +74,8 @@ func (a *account) locate() (*url.URL, error) {
 	}
 	if strings.Contains(u.Host, ".blob.core.") {
 		label, _, _ := strings.Cut(strings.ToLower(u.Host), ".")
-		label = strings.TrimSuffix(label, "-secondary")
+		// No account has a hyphen. Endings such as -secondary and -internetrouting choose a route.
+		label, _, _ = strings.Cut(label, "-")
 		a.name = cmp.Or(a.name, label)
 		if a.name != label {
 			return nil, blob.Errorf(blob.BadAccount, "%s is not the endpoint of the storage account %s", u, a.name).

@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/troupe-broker/troupe/persistence/objstore"
 )
 
 // Keys are those of an Identity.
@@ -29,8 +31,21 @@ type Identity struct {
 	Region string
 }
 
-// Keys asks the identity's source. It caches nothing.
+// javaSession is the default session name of aws-msk-iam-auth, which a trust policy may require.
+const javaSession = "aws-msk-iam-auth"
+
+// Keys asks the identity's source. It caches nothing. If a role refuses our default session name,
+// Keys tries Java's.
 func (id Identity) Keys(ctx context.Context, getenv func(string) string) (Keys, error) {
+	keys, err := id.fetch(ctx, getenv)
+	if id.Role == "" || id.Session != "" || !objstore.IsPermanent(err) {
+		return keys, err
+	}
+	id.Session = javaSession
+	return id.fetch(ctx, getenv)
+}
+
+func (id Identity) fetch(ctx context.Context, getenv func(string) string) (Keys, error) {
 	env, err := loadEnvironment(func(name string) string {
 		if name == "AWS_PROFILE" && id.Profile != "" {
 			return id.Profile

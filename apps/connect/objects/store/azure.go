@@ -112,7 +112,7 @@ func azureAsWorker(c connect.Config, l location) (blob.Client, error) {
 // isTrustedAzure allows any account, since its owner does not run the server.
 func isTrustedAzure(l location) bool {
 	endpoint := strings.TrimRight(l.endpoint, "/")
-	if endpoint == "" || regexp.MustCompile(`^https://[a-z0-9]+\.blob\.core\.windows\.net$`).MatchString(endpoint) {
+	if endpoint == "" || regexp.MustCompile(`^https://[a-z0-9-]+\.blob\.core\.windows\.net$`).MatchString(endpoint) {
 		return true
 	}
 	usual, err := azblob.New(l.account, l.container, blob.Options{})
