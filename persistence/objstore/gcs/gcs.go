@@ -136,8 +136,9 @@ func (c *client) Read(ctx context.Context, name, version string, parts [][]byte,
 	q.Header.Set("Accept-Encoding", "gzip")
 	return c.call(ctx, name, q, func(r *http.Response) error {
 		generation, stored := r.Header.Get("X-Goog-Generation"), r.Header.Get("X-Goog-Stored-Content-Encoding")
+		isPage := strings.HasPrefix(r.Header.Get("Content-Type"), "text/html")
 		switch {
-		case r.StatusCode != http.StatusPartialContent && generation+r.Header.Get("X-Goog-Hash") == "":
+		case (isPage || r.StatusCode != http.StatusPartialContent) && generation+r.Header.Get("X-Goog-Hash") == "":
 			return c.Foreign(r)
 		case version != "" && generation != "" && generation != version:
 			return blob.ErrChanged
@@ -187,11 +188,15 @@ func (c *client) list(ctx context.Context, prefix string, size int, each func(bl
 
 func (c *client) Delete(ctx context.Context, name string) error {
 	err := c.call(ctx, name, blob.Request{Method: http.MethodDelete}, func(r *http.Response) error {
-		// Emulators send 200, some with JSON.
-		if r.ContentLength != 0 && !strings.HasPrefix(r.Header.Get("Content-Type"), "application/json") {
+		if r.StatusCode == http.StatusNoContent {
+			return nil
+		}
+		// Emulators send 200, as the page of a proxy does.
+		isListed, err := c.isListed(ctx, name)
+		if isListed {
 			return c.Foreign(r)
 		}
-		return nil
+		return err
 	})
 	if errors.Is(err, logview.ErrNoObject) {
 		return nil

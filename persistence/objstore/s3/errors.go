@@ -1,14 +1,11 @@
 package s3
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/xml"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -22,41 +19,6 @@ import (
 
 // quotedMax is how much of a server's text an error repeats.
 const quotedMax = 400
-
-var errNotS3 = errors.New("the response is not one of S3")
-
-// onlyS3 refuses the successes of a server that is no store, such as a proxy with a page for its
-// outages. minio-go would take them for a finished upload and for an empty listing.
-type onlyS3 struct{ http.RoundTripper }
-
-func (o onlyS3) RoundTrip(q *http.Request) (*http.Response, error) {
-	r, err := o.RoundTripper.RoundTrip(q)
-	if err == nil && r.StatusCode == http.StatusNotFound && q.Method != http.MethodHead && q.URL.RawQuery == "" {
-		return checkNotFound(r)
-	}
-	if err != nil || r.StatusCode/100 != 2 {
-		return r, err
-	}
-	isPage := strings.HasPrefix(r.Header.Get("Content-Type"), "text/html")
-	untagged := r.Header.Get("ETag") == ""
-	if q.Method == http.MethodPut && untagged || q.Method == http.MethodGet && isPage && (untagged || q.URL.RawQuery != "") {
-		_ = r.Body.Close() // it was not read
-		return nil, errNotS3
-	}
-	return r, nil
-}
-
-// checkNotFound refuses a 404 without S3's error document, which minio-go would take for NoSuchKey.
-func checkNotFound(r *http.Response) (*http.Response, error) {
-	const documentMax = 64 << 10
-	body, err := io.ReadAll(io.LimitReader(r.Body, documentMax))
-	_ = r.Body.Close() // it was only read
-	if err != nil || !bytes.Contains(body, []byte("<Code>")) {
-		return nil, cmp.Or(err, errNotS3)
-	}
-	r.Body = io.NopCloser(bytes.NewReader(body))
-	return r, nil
-}
 
 // mayLackCRC reports whether a server may have refused an upload for its CRC-32C. Servers have many
 // codes for that, even SignatureDoesNotMatch, so any refusal counts until one has been accepted.
@@ -89,7 +51,7 @@ func (b *Bucket) explain(ctx context.Context, err error) error {
 	}
 	if response := minio.ToErrorResponse(err); response.StatusCode != 0 {
 		response.Message = b.keys.hide(response.Message)
-		if isAboutKeys(response) {
+		if IsAboutKeys(response) {
 			b.keys.Expire() // their source may have newer ones
 		}
 		return explainResponse(response, place{server, b.name, b.router.currentRegion(), b.keys.source})
@@ -97,20 +59,36 @@ func (b *Bucket) explain(ctx context.Context, err error) error {
 	if failed, is := errors.AsType[*url.Error](err); is {
 		err = failed.Err
 	}
-	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	_, notTLS := errors.AsType[tls.RecordHeaderError](err)
 	_, notXML := errors.AsType[*xml.SyntaxError](err)
 	_, otherXML := errors.AsType[xml.UnmarshalError](err)
 	switch {
-	case untrusted:
+	case isUntrusted(err):
 		return objstore.Misconfiguredf("the certificate of %s is not trusted (%v): correct the endpoint, or name its authority in SSL_CERT_FILE",
 			server, err)
-	case notTLS || errors.Is(err, http.ErrSchemeMismatch):
+	case lacksTLS(err):
 		return objstore.Misconfiguredf("%s does not speak TLS: write the endpoint with http://", server)
 	case notXML || otherXML || errors.Is(err, errNotS3):
 		return fmt.Errorf("%s does not answer as S3: check that the endpoint has the port of its API", server)
 	}
 	return fmt.Errorf("%s cannot be reached: %s", server, b.keys.hide(err.Error()))
+}
+
+// IsTransient reports whether a request of minio-go may succeed later, with the same settings.
+func IsTransient(err error) bool {
+	if r := minio.ToErrorResponse(err); r.StatusCode != 0 {
+		return isBusy(r.StatusCode, r.Code)
+	}
+	return !isUntrusted(err) && !lacksTLS(err)
+}
+
+func isUntrusted(err error) bool {
+	_, is := errors.AsType[*tls.CertificateVerificationError](err)
+	return is
+}
+
+func lacksTLS(err error) bool {
+	_, is := errors.AsType[tls.RecordHeaderError](err)
+	return is || errors.Is(err, http.ErrSchemeMismatch)
 }
 
 // place is the destination of a request, as errors name it.
@@ -128,12 +106,18 @@ func (p place) remedy(forVariables string) string {
 	return "check the keys of " + p.source
 }
 
-func isAboutKeys(r minio.ErrorResponse) bool {
+// IsAboutKeys reports whether a response refuses the access key or the session token.
+func IsAboutKeys(r minio.ErrorResponse) bool {
 	return slices.Contains([]string{"InvalidAccessKeyId", "ExpiredToken", "InvalidToken", "InvalidTokenId", "TokenRefreshRequired"}, r.Code)
 }
 
-func isAboutRegion(code string) bool {
-	return slices.Contains([]string{"AuthorizationHeaderMalformed", "InvalidRegion", "PermanentRedirect", "IllegalLocationConstraintException"}, code)
+// IsAboutRegion reports whether a response places the bucket in another region.
+func IsAboutRegion(r minio.ErrorResponse) bool {
+	switch r.Code {
+	case "AuthorizationHeaderMalformed", "InvalidRegion", "PermanentRedirect", "IllegalLocationConstraintException":
+		return true
+	}
+	return r.StatusCode == http.StatusMovedPermanently && r.Region != ""
 }
 
 // isBusy reports whether a response asks for the same request again, later. So does the response to
@@ -175,12 +159,12 @@ func explainResponse(r minio.ErrorResponse, p place) error {
 		return objstore.Misconfiguredf("%s does not know the access key: %s", p.server, p.remedy("correct AWS_ACCESS_KEY_ID or the endpoint"))
 	case r.Code == "SignatureDoesNotMatch":
 		return objstore.Misconfiguredf("%s refuses the secret key: %s", p.server, p.remedy("correct AWS_SECRET_ACCESS_KEY"))
-	case isAboutKeys(r):
+	case IsAboutKeys(r):
 		return objstore.Misconfiguredf("%s refuses the session token as expired or invalid (%s): %s", p.server, r.Code,
 			p.remedy("renew or unset AWS_SESSION_TOKEN"))
 	case r.Code == "RequestTimeTooSkewed":
 		return objstore.Deniedf("the clocks of %s and this machine differ too much: set them right", p.server)
-	case isAboutRegion(r.Code), r.StatusCode == http.StatusMovedPermanently && r.Region != "":
+	case IsAboutRegion(r):
 		return objstore.Misconfiguredf("the bucket %s is not in the region %q: correct the region or the endpoint, or leave them out (%s answers %s)",
 			p.bucket, p.region, p.server, quote(strings.TrimSpace(r.Region+" "+r.Message)))
 	case r.Code == "InvalidObjectState":

@@ -192,7 +192,7 @@ func (b *Bucket) Stat(name string) (logview.Object, error) {
 	}
 	ctx, cancel := b.deadline(0)
 	defer cancel()
-	info, err := b.client.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{})
+	info, err := StatObject(ctx, b.client.Client, b.name, b.prefix+name, minio.StatObjectOptions{})
 	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
 		return logview.Object{}, objstore.NoObject(name)
 	}
@@ -232,9 +232,5 @@ func (b *Bucket) Delete(name string) error {
 	}
 	ctx, cancel := b.deadline(0)
 	defer cancel()
-	err := b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})
-	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
-		return nil
-	}
-	return b.explain(ctx, err)
+	return b.explain(ctx, RemoveObject(ctx, b.client.Client, b.name, b.prefix+name))
 }

@@ -263,3 +263,15 @@ source_profile = default
 		}
 	}
 }
+
+func TestAStoreMayConfirmADeletionWithABare200(t *testing.T) {
+	t.Parallel()
+	serve := func(w http.ResponseWriter, q *http.Request) {
+		if q.Method != http.MethodDelete {
+			http.Error(w, "<Error><Code>NoSuchKey</Code></Error>", http.StatusNotFound)
+		}
+	}
+	b, err := openOffline(t, "shop", Encryption{}, staticKeys+"AWS_REGION=us-east-1", serve)
+	must(t, err)
+	must(t, b.Delete("a"))
+}

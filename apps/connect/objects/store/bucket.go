@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -22,7 +21,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/dial"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/persistence/objstore"
-	"github.com/troupe-broker/troupe/persistence/objstore/blob"
+	"github.com/troupe-broker/troupe/persistence/objstore/s3"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -64,14 +63,15 @@ func openBucket(t *connect.Task, endpoint *url.URL) (Store, error) {
 		err = errors.Join(err, connect.Invalid("s3.bucket.name", "write only the bucket's name, and a prefix in topics.dir"))
 	}
 	region := strings.TrimSpace(c.Text("s3.region"))
-	if strings.Trim(strings.ToLower(region), "abcdefghijklmnopqrstuvwxyz0123456789-_") != "" {
+	if s3.CheckRegion(region) != nil {
 		err = errors.Join(err, connect.Invalid("s3.region", "write a name such as eu-west-1"))
 	}
 	if err != nil {
 		return nil, err
 	}
 	b.client, err = minio.New(endpoint.Host,
-		&minio.Options{Creds: keys, Secure: endpoint.Scheme == "https", Region: region, Transport: b.transport, MaxRetries: 3})
+		&minio.Options{Creds: keys, Secure: endpoint.Scheme == "https", Region: region, MaxRetries: 3,
+			Transport: s3.OnlyS3(b.transport)})
 	if err != nil {
 		return nil, connect.Invalid("store.url", "%v", err)
 	}
@@ -104,12 +104,8 @@ func isTransientInS3(err error) bool {
 	if denied, isRole := errors.AsType[roleError](err); isRole {
 		return !objstore.IsPermanent(denied.error)
 	}
-	if response := minio.ToErrorResponse(err); response.StatusCode != 0 {
-		isBusy := blob.IsBusy(response.StatusCode) && response.StatusCode != http.StatusNotImplemented
-		return isBusy || response.Code == "RequestTimeout"
-	}
-	_, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	return !isUntrusted && !errors.Is(err, http.ErrSchemeMismatch)
+	// A connector also waits for room, since its topics keep the records.
+	return s3.IsTransient(err) || minio.ToErrorResponse(err).StatusCode == http.StatusInsufficientStorage
 }
 
 func (b *bucket) blameSetting(err error) error {
@@ -121,20 +117,20 @@ func (b *bucket) blameSetting(err error) error {
 	if response.StatusCode == http.StatusProxyAuthRequired {
 		return connect.Invalid("s3.proxy.user", "the proxy refuses the login")
 	}
-	switch response.Code {
-	case "":
+	switch code := response.Code; {
+	case code == "":
 		return withOutage(err, connect.Invalid("store.url", "%s does not answer as S3: %s", b.client.EndpointURL(), message))
-	case "NoSuchBucket":
+	case code == "NoSuchBucket":
 		return connect.Invalid("s3.bucket.name", "there is no bucket %s: create it", b.name)
-	case "InvalidAccessKeyId":
+	case code == "InvalidAccessKeyId":
 		return connect.Invalid("aws.access.key.id", "the server does not know this key")
-	case "SignatureDoesNotMatch":
+	case code == "SignatureDoesNotMatch":
 		return connect.Invalid("aws.secret.access.key", "it is not the secret of the access key")
-	case "ExpiredToken", "InvalidToken", "InvalidTokenId":
+	case s3.IsAboutKeys(response):
 		return connect.Invalid("aws.session.token", "it is wrong, or has expired")
-	case "AuthorizationHeaderMalformed", "InvalidRegion", "PermanentRedirect", "IllegalLocationConstraintException":
+	case s3.IsAboutRegion(response):
 		return connect.Invalid("s3.region", "the bucket is in another region: %s", message)
-	case "AccessDenied":
+	case code == "AccessDenied":
 		return connect.Invalid("aws.access.key.id", "access to %s is denied: allow s3:ListBucket, s3:GetObject, and for a sink s3:PutObject",
 			b.name)
 	}
@@ -161,7 +157,7 @@ func (b *bucket) Check(ctx context.Context, prefix string) error {
 func (b *bucket) Stat(ctx context.Context, key string) (Object, error) {
 	ctx, cancel := withTimeout(ctx, 0)
 	defer cancel()
-	info, err := b.client.StatObject(ctx, b.name, key, b.reading)
+	info, err := s3.StatObject(ctx, b.client, b.name, key, b.reading)
 	if minio.ToErrorResponse(err).Code == "NoSuchKey" {
 		return Object{}, fs.ErrNotExist
 	}
@@ -215,11 +211,8 @@ func (b *bucket) Create(ctx context.Context, key, writer string, data []byte, ta
 func (b *bucket) Delete(ctx context.Context, key string) error {
 	ctx, cancel := withTimeout(ctx, 0)
 	defer cancel()
-	err := b.client.RemoveObject(ctx, b.name, key, minio.RemoveObjectOptions{})
-	switch minio.ToErrorResponse(err).Code {
-	case "NoSuchKey":
-		return nil
-	case "AccessDenied":
+	err := s3.RemoveObject(ctx, b.client, b.name, key)
+	if minio.ToErrorResponse(err).Code == "AccessDenied" {
 		return connect.Invalid("aws.access.key.id", "access to %s is denied: allow s3:DeleteObject", b.name)
 	}
 	return b.explain(err)
@@ -228,7 +221,7 @@ func (b *bucket) Delete(ctx context.Context, key string) error {
 func (b *bucket) Writer(ctx context.Context, key string) (string, error) {
 	ctx, cancel := withTimeout(ctx, 0)
 	defer cancel()
-	info, err := b.client.StatObject(ctx, b.name, key, b.reading)
+	info, err := s3.StatObject(ctx, b.client, b.name, key, b.reading)
 	return info.UserMetadata[writerMetadata], b.explain(err)
 }
 
