@@ -208,7 +208,11 @@ func (s *source) startScan(st *stream) error {
 	selection := s.scan.unsent()
 	selection.Suffix = o.suffix
 	if o.usesTime {
-		selection.Below = []any{l.upperBound(now, o.delay)}
+		bound, err := s.settledBound(l, now)
+		if err != nil {
+			return err
+		}
+		selection.Below = []any{bound}
 	}
 	s.scan.rows = s.db.Select(s.ctx, selection)
 	return s.scan.advance(s.ctx)

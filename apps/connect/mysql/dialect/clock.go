@@ -6,8 +6,11 @@ import (
 	"strings"
 	"time"
 
+	protocol "github.com/go-mysql-org/go-mysql/mysql"
+
 	"github.com/troupe-broker/troupe/apps/connect/jdbc"
 	"github.com/troupe-broker/troupe/apps/connect/mysql"
+	"github.com/troupe-broker/troupe/apps/connect/polling"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -86,4 +89,36 @@ func (db *database) now(ctx context.Context) (time.Time, error) {
 		return time.Time{}, err
 	}
 	return time.ParseInLocation(time.DateTime, row.Text(0), time.FixedZone("", int(row.Int(1))))
+}
+
+// ZoneOffset implements [polling.SessionClock]. It returns 0 outside the range of a TIMESTAMP.
+func (db *database) ZoneOffset(ctx context.Context, at time.Time) (time.Duration, error) {
+	row, err := db.conn.QueryRow(ctx, "SELECT TIMESTAMPDIFF(SECOND, '1970-01-01', FROM_UNIXTIME(?)) - ?",
+		at.Unix(), at.Unix())
+	return time.Duration(row.Int(0)) * time.Second, err
+}
+
+// needsWallOrder reports whether a TIMESTAMP has a bound within a day of the end of daylight
+// saving. The server sorts that type by instants, whereas offsets have the session's local times.
+func (db *database) needsWallOrder(ctx context.Context, s polling.Selection) (bool, error) {
+	isInstant := func(c mysql.Column) bool {
+		return c.Type == protocol.MYSQL_TYPE_TIMESTAMP && slices.Contains(s.Order.Times, c.Name)
+	}
+	if db.hasInstants || !slices.ContainsFunc(db.described, isInstant) {
+		return false, nil
+	}
+	for _, value := range slices.Concat(s.Above, s.AtLeast, s.Equal, s.Below) {
+		at, isTime := value.(time.Time)
+		if !isTime || at.Year() <= 1970 {
+			continue
+		}
+		before, err := db.ZoneOffset(ctx, at.Add(-jdbc.Day))
+		if err != nil {
+			return false, err
+		}
+		if after, err := db.ZoneOffset(ctx, at.Add(jdbc.Day)); err != nil || after < before {
+			return true, err
+		}
+	}
+	return false, nil
 }

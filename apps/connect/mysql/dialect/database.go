@@ -106,7 +106,11 @@ func (db *database) End(ctx context.Context) error { return db.conn.ExecAll(ctx,
 
 // Select reads from the socket row by row, so a slow reader makes the server wait.
 func (db *database) Select(ctx context.Context, s polling.Selection) polling.Rows {
-	sql, args := selectSQL(s, db.described)
+	isByWall, err := db.needsWallOrder(ctx, s)
+	if err != nil {
+		return &rows{err: err}
+	}
+	sql, args := selectSQL(s, db.described, isByWall)
 	result, err := db.conn.Stream(ctx, sql, args...)
 	if err != nil {
 		return &rows{err: db.explain(err, s.From)}

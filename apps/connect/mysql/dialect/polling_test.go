@@ -31,7 +31,7 @@ func TestPolling(t *testing.T) {
 			for name, test := range map[string]func(*fixture){
 				"types": testTypes, "modes": testModes, "ties": testCrashesWithinTies, "java": testJavaOffsets,
 				"zones": testTimeZoneAppliesToBothBounds, "seconds": testCurrentSecondWaits,
-				"zeros": testZeroTimestamps,
+				"zeros": testZeroTimestamps, "daylight": testEndOfDaylightSaving,
 				"names": testNames, "catalogs": testCatalogs, "refusals": testRefusals, "worker": testWorker,
 				"conformance": testConformance, "wide": testWideRowsAreSorted, "streams": testRowsAreStreamed,
 			} {
@@ -185,6 +185,45 @@ func testTimeZoneAppliesToBothBounds(f *fixture) {
 		f.Equal(f.Column(b, "at")[0], fmt.Sprint((now-30+3600*c.hoursOff)*1000))
 		f.WantIDs("2", c.class, settings...)
 		f.WantIDs("3", c.class, append(settings, f.clockAt(c.server, now+6))...)
+	}
+}
+
+// testEndOfDaylightSaving writes rows in both passes of the hour from 02:00 in Berlin.
+func testEndOfDaylightSaving(f *fixture) {
+	const change, minute = 1_698_541_200, 60
+	f.db.Run("INSERT INTO mysql.time_zone VALUES (9000, 'N')",
+		"INSERT INTO mysql.time_zone_name VALUES ('Berlin', 9000)",
+		"INSERT INTO mysql.time_zone_transition_type VALUES (9000, 0, 3600, 0, 'CET'), (9000, 1, 7200, 1, 'CEST')",
+		fmt.Sprintf("INSERT INTO mysql.time_zone_transition VALUES (9000, 1679792400, 1), (9000, %d, 0)", change),
+		"SET time_zone = 'Berlin'")
+	const zone, query = "db.timezone=Europe/Berlin", "query=SELECT * FROM t"
+	for _, c := range [][]string{
+		{confluent, "timestamp", ""}, {confluent, "timestamp", ", KEY (at)"}, {confluent, "datetime", ""},
+		{confluent, "timestamp", ", KEY (at)", zone, query}, {own, "datetime", "", zone},
+	} {
+		f.Log(c)
+		insert := func(id, minutes int) {
+			f.db.Run(fmt.Sprint("SET timestamp = ", change+minutes*minute), fmt.Sprint("INSERT INTO t SET id = ", id))
+		}
+		poll := func(want string, minutes int, more ...string) {
+			f.Helper()
+			now := f.clockAt("Berlin", float64(change+minutes*minute))
+			f.WantIDs(want, c[0], slices.Concat(c[3:], more, []string{byTime, timeColumn, now})...)
+			if f.Failed() {
+				f.FailNow()
+			}
+		}
+		f.create("id int PRIMARY KEY, at "+c[1]+" NOT NULL DEFAULT NOW()"+c[2], "VALUES (1, '2023-10-29 01:50')")
+		insert(3, -40)
+		insert(5, -10)
+		poll("1", -5)
+		insert(2, 10)
+		poll("2", 25, "batch.max.rows=1")
+		poll("3", 25)
+		insert(4, 30)
+		poll("4 5", 65)
+		insert(6, 70)
+		poll("6", 10_000)
 	}
 }
 

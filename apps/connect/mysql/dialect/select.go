@@ -20,7 +20,7 @@ type term struct{ sql, placeholder string }
 type arguments []any
 
 // selectSQL returns a statement with its arguments. Names are quoted, and texts are arguments.
-func selectSQL(s polling.Selection, columns []mysql.Column) (sql string, args arguments) {
+func selectSQL(s polling.Selection, columns []mysql.Column, isByWall bool) (sql string, args arguments) {
 	terms := orderTerms(s.Order, columns)
 	switch {
 	case len(terms) == 0 && s.From.Query != "":
@@ -28,8 +28,16 @@ func selectSQL(s polling.Selection, columns []mysql.Column) (sql string, args ar
 	case len(terms) == 0:
 		return "SELECT * FROM " + tableSQL(s.From.Table) + " " + s.Suffix, nil
 	}
-	conditions := []string{terms[0].sql + " IS NOT NULL", args.bound(terms, ">", s.Above),
-		args.bound(terms, ">=", s.AtLeast), args.bound(terms, "<", s.Below)}
+	conditions := []string{terms[0].sql + " IS NOT NULL"}
+	if isByWall {
+		// No index serves the cast, so the column itself gets a wider bound.
+		if lower := slices.Concat(s.Above, s.AtLeast, s.Equal); len(lower) > 0 {
+			conditions = append(conditions, args.compare(terms[0], ">=", lower[0].(time.Time).Add(-3*time.Hour)))
+		}
+		terms[0].sql = "CAST(" + terms[0].sql + " AS DATETIME(6))"
+	}
+	conditions = append(conditions, args.bound(terms, ">", s.Above), args.bound(terms, ">=", s.AtLeast),
+		args.bound(terms, "<", s.Below))
 	for i, value := range s.Equal {
 		conditions = append(conditions, args.compare(terms[i], "=", value))
 	}
