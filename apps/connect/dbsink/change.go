@@ -56,6 +56,9 @@ func (s *Sink) add(ctx context.Context, record *connect.Record, later []connect.
 
 // addChange adds a change with a line for each row. All rows have the same fields.
 func (s *Sink) addChange(ctx context.Context, d *destination, record *connect.Record, rows ...*Row) error {
+	if err := s.checkShared(d.name, record, rows[0]); err != nil {
+		return err
+	}
 	isMissing := d.table == nil
 	sh, err := s.findShape(ctx, d, rows[0])
 	if err != nil {
@@ -69,7 +72,6 @@ func (s *Sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	if isMissing {
 		s.reportCreated(d.name, record)
 	}
-	s.reportShared(d.name, record)
 	s.markInserted(record, sh, rows[0])
 	c := change{shape: sh, isUpdate: rows[0].Change.Op == cdc.Update && !rows[0].isPartial, record: *record}
 	c.isCreate = sh.Op == OpPatch && (rows[0].Change.MayBeNew() || s.options.TrustsTables)
@@ -85,9 +87,7 @@ func (s *Sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	if c.isCaptured {
 		e.record = record
 		e.Modes = e.Modes.in(&rows[0].Change)
-		if e.Modes.times == "" && record.Value.Schema == nil && e.IsFromMySQL() {
-			e.Modes.times = "adaptive_time_microseconds" // its default
-		}
+		e.isForeign = record.Value.Schema == nil && !rows[0].Change.IsOwn()
 		e.HasTimeSetting = s.options.Modes.times != ""
 		e.HasUnits = rows[0].Change.IsEvent || rows[0].isTombstone || e.HasTimeSetting
 	}
@@ -95,7 +95,10 @@ func (s *Sink) addChange(ctx context.Context, d *destination, record *connect.Re
 		e.IsEvent = r.Change.IsEvent
 		lines, c.keyBytes, err = sh.Writer.AppendLine(lines, e, r)
 		if err != nil {
-			return BadRecord{fmt.Errorf("the table %s: %w", sh.Table.SQL, err)}
+			if err := s.makeFit(ctx, d, err, c.isCaptured); err != nil {
+				return err
+			}
+			return s.addChange(ctx, d, record, rows...)
 		}
 	}
 	c.line = lines[len(s.filling.lines):]

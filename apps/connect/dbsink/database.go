@@ -71,6 +71,10 @@ type Catalog interface {
 	// Extend creates a table or adds columns, in a transaction without other changes. It can return
 	// a BadRecord, unwrapped. Another task may be doing the same.
 	Extend(ctx context.Context, e Extension) error
+	// Widen gives a column the type m.Wider and keeps all else about it, outside any transaction.
+	// It does nothing if the value is invalid, or if the column no longer has m.Type: another task
+	// may have chosen a still wider type. It can return a [RefusedType].
+	Widen(ctx context.Context, t *Table, m *Misfit) (isWidened bool, err error)
 	// AddKey makes a row's key the primary key unless it has a unique index, in a transaction
 	// without other changes. It clears MayLackKey if it finds one.
 	AddKey(ctx context.Context, t *Table, r *Row) (isAdded bool, err error)
@@ -113,6 +117,8 @@ type Table struct {
 	// checkedIn is the transaction in which the definition was last read.
 	checkedIn int64
 	shapes    map[string]*Shape
+	// refusedTypes has the refusal for a column and a wider type. Each attempt locks the table.
+	refusedTypes map[[2]string]error
 }
 
 // Columns is the database's own part of a [Table]. It does not use the connection.
@@ -147,6 +153,7 @@ type Shape struct {
 // Writer is the database's own part of a [Shape]. It does not use the connection.
 type Writer interface {
 	// AppendLine appends a row's values, of which the first keyBytes are those of the key.
+	// A value that does not fit gives a [Misfit].
 	AppendLine(dst []byte, e Encoding, r *Row) (_ []byte, keyBytes int, err error)
 	// StandIn returns the text that an insert writes for a field's unknown value, or nil for NULL.
 	StandIn(field int) []byte

@@ -25,8 +25,8 @@ var ErrFenced = errors.New("another task has taken over the offsets in the datab
 
 // The reasons for which a value does not fit its column.
 var (
-	ErrRounded = errors.New("the value would be rounded: give the column a wider type, or round it before")
-	ErrCut     = errors.New("a part of the value would be lost: give the column a wider type")
+	ErrRounded = errors.New("the value would be rounded")
+	ErrCut     = errors.New("a part of the value would be lost")
 	ErrChanged = errors.New("the column's type would change the value")
 	ErrRange   = errors.New("the value is out of the column's range")
 )

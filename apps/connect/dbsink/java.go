@@ -38,6 +38,10 @@ type behavior struct {
 	refusesCloudEvents bool
 	// hasShortStrings creates MySQL's columns for strings as varchar(256).
 	hasShortStrings bool
+	// keepsColumnTypes never widens a column.
+	keepsColumnTypes bool
+	// mergesTables only reports topics whose names give the same table.
+	mergesTables bool
 }
 
 func behaviorOf(c connect.Config) behavior {
@@ -52,6 +56,8 @@ func behaviorOf(c connect.Config) behavior {
 			deletesByValue:     true,
 			skipsSchemaChanges: true,
 			refusesCloudEvents: true,
+			mergesTables:       true,
+			keepsColumnTypes:   true,
 		}
 	case strings.TrimSpace(c.Text("connector.class")) == debeziumClass:
 		// This name chooses the tables with our behavior too, as for a connector of release 0.3.0.
@@ -59,6 +65,8 @@ func behaviorOf(c connect.Config) behavior {
 	case c.JavaClass() != "":
 		return behavior{
 			splitsNamesAtDots: true,
+			keepsColumnTypes:  true,
+			mergesTables:      true,
 			hasShortStrings:   c.JavaClass() == aivenClass,
 		}
 	}

@@ -25,8 +25,8 @@ func (m Modes) in(c *cdc.Change) Modes {
 		c.Mode(cdc.MoneyDigits, m.MoneyDigits)}
 }
 
-// TimeType returns the logical type in which the source writes a column, if as a number.
-func (m Modes) TimeType(kind string, precision int) string {
+// timeType returns the logical type in which the source writes a column, if as a number.
+func (m Modes) timeType(kind string, precision int) string {
 	isShort := 0 <= precision && precision <= 3
 	pick := func(isMillis bool, millis, micros, nanos string) string {
 		switch {

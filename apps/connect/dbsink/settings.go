@@ -32,7 +32,9 @@ func settings() []connect.Setting {
 		{Name: "field.include.list", Kind: connect.List, Doc: "Like fields.whitelist, with FIELD or TOPIC:FIELD."},
 		{Name: "field.exclude.list", Kind: connect.List, Doc: "The fields of the value that are left out, as FIELD or TOPIC:FIELD."},
 		{Name: "auto.create", Kind: connect.Boolean, Default: "false", Doc: "Creates missing tables."},
-		{Name: "auto.evolve", Kind: connect.Boolean, Default: "false", Doc: "Adds missing columns."},
+		{Name: "auto.evolve", Kind: connect.Boolean, Default: "false", Doc: "Adds and widens columns."},
+		{Name: "tables.merge", Kind: connect.Boolean, Default: "false",
+			Doc: "Lets topics whose names give the same table replace each other's rows."},
 		{Name: "tables.must.exist", Kind: connect.Boolean, Default: "false",
 			Doc: "Has validation refuse a missing table that the sink would not create."},
 		{Name: "schema.evolution", Default: "none", Choices: []string{"none", "basic"}, Doc: "basic is auto.create and auto.evolve."},
@@ -195,6 +197,10 @@ func (o *Options) setNames(c connect.Config) error {
 	o.format, err = o.dialect.parseFormat(cmp.Or(strings.TrimSpace(c.Text("table.name.format")), "${topic}"))
 	if err != nil {
 		errs = append(errs, connect.Invalid("table.name.format", "%v", err))
+	}
+	if o.OffsetsTable.Schema == "" && !o.dialect.HasSchemas && o.server != nil && o.server.Database == "" &&
+		!strings.Contains(o.format.Schema, "${") {
+		o.OffsetsTable.Schema = o.format.Schema
 	}
 	if o.behavior.splitsNamesAtDots && !o.format.usesSource() {
 		o.dotted, err = newDottedNames(c)

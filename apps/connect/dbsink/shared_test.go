@@ -8,25 +8,54 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-func TestTopicsWithOneTableAreReported(t *testing.T) {
-	dialect := &Dialect{HasSchemas: true, CheckName: func(string) error { return nil },
-		IsSystemSchema: func(string) bool { return false }}
-	for format, want := range map[string]int{"${topic}": 1, "copy.${topic}": 0, "foo": 0, "${source.schema}.${source.table}": 1} {
-		parsed, err := dialect.parseFormat(format)
+func TestTopicsShareATableOnlyOnPurpose(t *testing.T) {
+	dialect := &Dialect{HasSchemas: true, Schemes: []string{"db"}, CheckName: func(string) error { return nil },
+		IsSystemSchema: func(string) bool { return false },
+		Locate:         func(*connect.Task) (*Server, error) { return &Server{}, nil }}
+	const router = "transforms=r transforms.r.type=RegexRouter transforms.r.regex=b.* transforms.r.replacement=bar"
+	for _, c := range []struct {
+		settings, written string
+		op                Operation
+		want              string
+	}{
+		{"", "", OpUpsert, "refused"}, {"", "b.public.foo", OpDelete, "refused"},
+		{"table.name.format=${source.schema}.${source.table}", "", OpUpsert, "refused"},
+		{"", "a.public.foo", OpUpsert, "reported"}, {"", "", OpInsert, "reported"},
+		{"pk.mode=kafka", "", OpUpsert, "reported"}, {router, "", OpUpsert, "reported"},
+		{"tables.merge=true", "", OpUpsert, ""}, {"table.name.format=foo", "", OpUpsert, ""},
+		{"table.name.format=copy.${topic}", "", OpUpsert, ""},
+	} {
+		given := map[string]string{"connection.url": "jdbc:db://host/db"}
+		for word := range strings.FieldsSeq(c.settings) {
+			name, value, _ := strings.Cut(word, "=")
+			given[name] = value
+		}
+		config, err := connect.NewConfig(append(settings(), connect.Ignored("transforms*")...), given)
 		if err != nil {
 			t.Fatal(err)
 		}
-		var reports []string
-		s := &Sink{options: &Options{dialect: dialect, format: parsed}, task: &connect.SinkTask{}}
-		s.task.Log = slog.New(slog.DiscardHandler)
-		s.task.Report = func(_, value string) { reports = append(reports, value) }
-		s.task.Partitions = map[string]int32{"a.public.foo": 1, "b.public.foo": 1, "a.public.bar": 1}
-		for topic := range s.task.Partitions {
-			name, _ := s.options.TableName(topicOrigin(topic))
-			s.reportShared(name, &connect.Record{Topic: topic, From: connect.Partition{Topic: topic}})
+		got := ""
+		s := &Sink{task: &connect.SinkTask{Task: connect.Task{Config: config, Log: slog.New(slog.DiscardHandler)}},
+			offsets: &offsets{hasWritten: map[connect.Partition]bool{{Topic: c.written}: true}}}
+		s.task.Report = func(_, value string) {
+			if strings.Contains(value, "b.public.foo") {
+				got += "reported"
+			}
 		}
-		if len(reports) != want || want > 0 && !strings.Contains(reports[0], "b.public.foo") {
-			t.Errorf("%s gives %q", format, reports)
+		s.task.Partitions = map[string]int32{"a.public.foo": 1, "b.public.foo": 1, "a.public.bar": 1}
+		s.options, err = Dialects{dialect}.NewOptions(&s.task.Task)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, topic := range []string{"a.public.bar", "a.public.foo", "a.public.foo"} {
+			name, _ := s.options.TableName(topicOrigin(topic))
+			record := &connect.Record{Topic: topic, From: connect.Partition{Topic: topic}}
+			if s.checkShared(name, record, &Row{Op: c.op}) != nil {
+				got = "refused"
+			}
+		}
+		if got != c.want {
+			t.Errorf("%+v is %q", c, got)
 		}
 	}
 }

@@ -26,8 +26,8 @@ type Sink struct {
 
 	destinations map[Origin]*destination
 	tables       map[TableName]*Table
-	// shared has the tables of several topics until they are reported; nil before the first row.
-	shared map[TableName][]string
+	// shared has all topics of each shared table until it is reported; nil before the first row.
+	shared map[sharedTable][]string
 	// shapes counts those in the tables' caches.
 	shapes int
 	// row and signature are reused for each record.

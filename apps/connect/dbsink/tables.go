@@ -80,6 +80,7 @@ func (s *Sink) loadTable(ctx context.Context, d *destination) error {
 		}
 		s.reportEffects(t, known)
 		t.shapes = map[string]*Shape{}
+		t.refusedTypes = map[[2]string]error{}
 		s.tables[t.Name] = t
 	}
 	d.table = s.tables[t.Name]

@@ -28,6 +28,8 @@ type Encoding struct {
 	// HasTimeSetting extends them to integers whose schema names no time.
 	HasTimeSetting bool
 
+	// isForeign is set for a captured record whose source does not name its modes.
+	isForeign bool
 	// record is set with IsCaptured.
 	record *connect.Record
 }
@@ -46,20 +48,6 @@ func (e *Encoding) IsFromMySQL() bool {
 		}
 	}
 	return name == "mysql" || name == "mariadb"
-}
-
-// Tolerate returns nil for the reason against a value if the settings leave it to the database, and
-// counts a rounded one. round.values alone rounds no key, since two could become one.
-func (e *Encoding) Tolerate(s *connect.Schema, reason error, isKey, isTime bool) error {
-	isRounded := errors.Is(reason, ErrRounded) || (isTime && errors.Is(reason, ErrCut))
-	mayRound := e.Rounds && !isKey && s != nil
-	if !e.Defers(s) && (!isRounded || !mayRound) {
-		return reason
-	}
-	if isRounded && e.Counts != nil {
-		e.Counts["rounded"]++
-	}
-	return nil
 }
 
 // NewEncoding returns that of a record which is no change event.

@@ -4,15 +4,17 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/dbsink"
 	"github.com/troupe-broker/troupe/apps/connect/mysql"
 )
 
 const (
-	codeOutOfRange  = 1264
-	codeNoPartition = 1526
-	codeOverflow    = 1690
+	codeOutOfRange   = 1264
+	codeTimeOverflow = 1441
+	codeNoPartition  = 1526
+	codeOverflow     = 1690
 )
 
 var (
@@ -24,7 +26,7 @@ var (
 func (db *database) IsBadRow(err error) bool {
 	switch mysql.Code(err) {
 	case 1048, 1263, 1364, // no value
-		codeOutOfRange, codeOverflow, 1265, 1365, 1367, 1406, // too large
+		codeOutOfRange, codeOverflow, codeTimeOverflow, 1265, 1365, 1367, 1406, // too large
 		1267, 1270, 1292, 1300, 1366, 1411, 1525, 3854, 3988, // no value of the type or character set
 		1416, 3037, 3548, 3616, 3617, 3643, // geometry
 		3140, 3141, 3151, 3156, 3157, // JSON
@@ -53,15 +55,35 @@ func (db *database) explain(s *shape, err error) error {
 	case dbsink.OpDelete, dbsink.OpTruncate:
 		rights = "SELECT, DELETE"
 	}
+	blamed := s.blame(err)
 	switch loose := slices.IndexFunc(s.key(), s.comparesBytes); {
-	case mysql.Code(err) == codeOutOfRange:
-		err = fmt.Errorf("%w; give the column a wider type with ALTER TABLE %s MODIFY", err, s.table.SQL)
+	case len(blamed) > 0:
+		err = &dbsink.Misfit{Column: join(blamed, " or ", func(_ int, c *column) string { return c.name }),
+			Type: join(blamed, " or ", func(_ int, c *column) string { return c.typeSQL }), Reason: err}
 	case mysql.Code(err) == mysql.CodeDuplicateKey && loose >= 0:
 		c := s.columns[loose]
 		err = fmt.Errorf("%w; if the collation %s takes two keys for one, run ALTER TABLE %s MODIFY %s %s COLLATE %s",
 			err, c.collation, s.table.SQL, c.sql, c.typeSQL, db.exactCollation())
 	}
 	return fmt.Errorf("the table %s: %w", s.table.SQL, db.explainDenied(err, rights, s.table.SQL))
+}
+
+// blame returns the columns of which the server has refused a value. An error names a column only
+// in its text, and some errors show only its kind.
+func (s *shape) blame(err error) []*column {
+	return slices.DeleteFunc(slices.Clone(s.columns), func(c *column) bool {
+		switch mysql.Code(err) {
+		case 1416, 3037:
+			return c.family != spatialFamily
+		case codeTimeOverflow:
+			return c.family != timeFamily
+		case codeOutOfRange, 1265, 1292, 1366, 1406, 3140, 4025:
+			inTable := s.table.Name.Table + "." + c.name
+			marks := []string{"'" + c.name + "' at row", c.sql + " at row", inTable + "'.", inTable + "` failed"}
+			return !slices.ContainsFunc(marks, func(mark string) bool { return strings.Contains(err.Error(), mark) })
+		}
+		return true
+	})
 }
 
 func (s *shape) ExplainOrder(err error) error {

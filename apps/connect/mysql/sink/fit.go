@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/big"
 	"regexp"
 	"slices"
 	"strconv"
@@ -22,11 +23,10 @@ import (
 
 var errNoNumber = errors.New("the value is no finite number in the usual spelling")
 
+var errRoundedJSON = fmt.Errorf("%w, since json has doubles where longtext keeps all digits", dbsink.ErrRounded)
+
 // tolerate returns nil for the reason against a value if the server may decide.
 func (e *encoder) tolerate(c *column, reason error) error {
-	if reason == nil {
-		return nil
-	}
 	return e.Tolerate(e.schema, reason, e.isKey, c.family == timeFamily)
 }
 
@@ -42,6 +42,8 @@ func (c *column) checkBytes(value []byte) error {
 
 func (c *column) checkText(text []byte) error {
 	switch {
+	case c.kind == "json":
+		return checkJSON(text)
 	case c.kind == "enum":
 		return c.checkLabel(string(text))
 	case c.kind == "set":
@@ -75,8 +77,8 @@ func isNumber(text []byte) bool {
 // appendNumber writes no quotes, since the server compares a text and a number as floats.
 func (e *encoder) appendNumber(dst []byte, c *column, text []byte) ([]byte, error) {
 	if !isNumber(text) {
-		if !e.Defers(e.schema) {
-			return nil, errNoNumber
+		if err := e.tolerate(c, errNoNumber); err != nil {
+			return nil, err
 		}
 		if !e.isKey {
 			return appendQuoted(dst, text), nil
@@ -102,15 +104,28 @@ func (e *encoder) appendNumber(dst []byte, c *column, text []byte) ([]byte, erro
 		if err != nil || (f == 0 && !e.Defers(e.schema)) {
 			return nil, dbsink.ErrRange
 		}
+		if f == 0 && reason == nil {
+			e.Count("rounded")
+		}
 		return strconv.AppendFloat(dst, f, 'e', -1, 64), nil
 	}
 	if max(power, -power) > 2*precisionMax {
-		return append(dst, text...), nil
+		return append(dst, text...), e.checkRange(c, power < 0)
 	}
+	start := len(dst)
 	if text[0] == '-' {
 		dst = append(dst, '-')
 	}
-	return appendPlain(dst, digits, power), nil
+	dst = appendPlain(dst, digits, power)
+	return dst, e.checkRange(c, c.holdsInteger(dst[start:]))
+}
+
+// checkRange refuses a number that the server would refuse too, but with the column to widen.
+func (e *encoder) checkRange(c *column, isHeld bool) error {
+	if isHeld || e.isCondition {
+		return nil
+	}
+	return e.tolerate(c, dbsink.ErrRange)
 }
 
 // appendPlain appends a number without an exponent, which would make it a float.
@@ -195,14 +210,50 @@ func (c *column) checkTime(date, clock, fraction string) error {
 	return nil
 }
 
-// explainType adds the column to an error, and the statement that makes it fit, if there is one.
-func explainType(t *table, c *column, f *dbsink.Field, isKey bool, err error) error {
-	err = fmt.Errorf("the column %q of type %.100s: %w", c.name, c.typeSQL, err)
-	wider := ownType(f.Data, false)
-	reasons := []error{dbsink.ErrChanged, dbsink.ErrRange, dbsink.ErrRounded, dbsink.ErrCut, errNoNumber}
-	isUnfit := slices.ContainsFunc(reasons, func(reason error) bool { return errors.Is(err, reason) })
-	if !isUnfit || isKey || wider == c.typeSQL || (f.Schema == nil && c.family == timeFamily) {
-		return err
+// holdsInteger reports whether a whole number in plain digits is in the range of a column.
+func (c *column) holdsInteger(text []byte) bool {
+	var err error
+	switch bits := c.integerBits(); {
+	case bits == 0:
+	case c.isUnsigned, c.family == bitFamily:
+		_, err = strconv.ParseUint(string(text), 10, bits)
+	default:
+		_, err = strconv.ParseInt(string(text), 10, bits)
 	}
-	return fmt.Errorf("%w; if the source has changed its type, run ALTER TABLE %s MODIFY %s %s", err, t.SQL, c.sql, wider)
+	return !errors.Is(err, strconv.ErrRange) && (text[0] != '-' || !c.isUnsigned)
+}
+
+// integerBits returns 0 for a type that is no integer.
+func (c *column) integerBits() int {
+	switch c.kind {
+	case "bit":
+		return c.precision
+	case "bigint":
+		return 64
+	}
+	return 8 * (1 + slices.Index([]string{"tinyint", "smallint", "mediumint", "int"}, c.kind))
+}
+
+// checkJSON refuses a number that MySQL would round. Its JSON has integers of 64 bits and doubles.
+func checkJSON(text []byte) error {
+	const printedDigitsMax = 17
+	for i, inString := 0, false; i < len(text); i++ {
+		switch b := text[i]; {
+		case b == '\\':
+			i++
+		case b == '"':
+			inString = !inString
+		case !inString && (b == '-' || ('0' <= b && b <= '9')):
+			number := text[i : len(text)-len(bytes.TrimLeft(text[i:], "0123456789+-.eE"))]
+			i += len(number) - 1
+			digits, _ := dbsink.SplitNumber(make([]byte, 0, 40), number)
+			if len(digits) <= printedDigitsMax && dbsink.CheckFloat(number, 64) == nil {
+				continue
+			}
+			if n, isWhole := new(big.Int).SetString(string(number), 10); !isWhole || (!n.IsInt64() && !n.IsUint64()) {
+				return errRoundedJSON
+			}
+		}
+	}
+	return nil
 }

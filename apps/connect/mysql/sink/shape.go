@@ -77,9 +77,10 @@ func (s *shape) AppendLine(dst []byte, encoding dbsink.Encoding, r *dbsink.Row) 
 			continue
 		}
 		e.isKey = i < s.Keys
+		e.isCondition = e.isKey && (s.Op == dbsink.OpDelete || s.Op == dbsink.OpUpdate)
 		dst, err = e.appendField(dst, c, &r.Fields[i])
 		if err != nil {
-			return nil, 0, explainType(s.table, c, &r.Fields[i], e.isKey, err)
+			return nil, 0, e.misfit(s.table, c, &r.Fields[i], err)
 		}
 		if e.isKey {
 			keyBytes = len(dst) - start

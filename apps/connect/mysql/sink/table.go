@@ -108,7 +108,7 @@ func (db *database) Forget(_ context.Context, t *dbsink.Table) error {
 func (db *database) describe(ctx context.Context, name dbsink.TableName) (*table, error) {
 	name = db.qualify(name)
 	if name.Schema == "" {
-		return nil, fmt.Errorf("the table %s has no database: end connection.url with /DATABASE", name)
+		return nil, fmt.Errorf("the table %s has no database: end connection.url with /DATABASE, or write DATABASE.TABLE", name)
 	}
 	t := &table{byName: map[string]*column{}, indexes: map[string]*index{}, isTrusted: db.options.TrustsTables}
 	var found [3][]mysql.Row

@@ -49,6 +49,8 @@ type encoder struct {
 	// hasServerZone is set if the session's time zone is the server's instead of UTC.
 	hasServerZone bool
 	isKey         bool
+	// isCondition is set for a key that only finds a row.
+	isCondition bool
 	// schema is that of the present field.
 	schema *connect.Schema
 }
@@ -83,6 +85,7 @@ func (e *encoder) takesExact(c *column, f *dbsink.Field) bool {
 	case c.family == textFamily, c.family == bytesFamily:
 		return f.Value == nil
 	case e.Defers(f.Schema):
+		e.Count("coerced")
 		return false
 	}
 	return f.Value == nil || e.IsFromMySQL()
@@ -152,7 +155,7 @@ func (e *encoder) appendString(dst []byte, c *column, text string) ([]byte, erro
 		}
 		return appendBytes(dst, c, decoded, true)
 	case c.family == bytesFamily && (isBare || (e.IsCaptured && isEncoded)):
-		decoded, err := e.DecodeBytes(text)
+		decoded, err := e.DecodeBinary(text)
 		return append(dst, decoded...), err
 	case c.family == bytesFamily && e.IsCaptured && !e.Defers(e.schema):
 		return nil, dbsink.ErrEncoded
@@ -168,7 +171,11 @@ func (e *encoder) appendInteger(dst []byte, c *column, n int64) ([]byte, error) 
 		return strconv.AppendUint(dst, uint64(n), 10), nil
 	case c.family == timeFamily:
 		if name == "" && e.HasUnits && (e.schema == nil || e.HasTimeSetting) {
-			name = e.TimeType(strings.Replace(c.kind, "datetime", "timestamp", 1), c.scale)
+			var err error
+			name, err = e.TimeType(strings.Replace(c.kind, "datetime", "timestamp", 1), c.scale, n)
+			if err != nil {
+				return nil, err
+			}
 		}
 		if dbsink.LogicalType(name) == "" && !e.Defers(e.schema) {
 			return nil, dbsink.ErrNoUnit

@@ -121,7 +121,8 @@ func (db *database) IsBadRow(err error) bool {
 	// This code is also that of limits of the server, such as exhausted transaction IDs.
 	const rowTooLarge = "54000"
 	isTooLarge := code == rowTooLarge && strings.Contains(err.Error(), "row") && strings.Contains(err.Error(), "size")
-	return strings.HasPrefix(code, "22") || strings.HasPrefix(code, "23") || isTooLarge ||
+	_, isMisfit := errors.AsType[*dbsink.Misfit](err)
+	return strings.HasPrefix(code, "22") || strings.HasPrefix(code, "23") || isTooLarge || isMisfit ||
 		errors.Is(err, dbsink.ErrNoRow) || errors.Is(err, errIdentity)
 }
 

@@ -102,7 +102,7 @@ func testInsertedPlaceholders(f *fixture) {
 	if got := details["inexact columns"]; !strings.HasPrefix(got, "4 columns: t a (an unchanged") {
 		f.Errorf("the status has %q", got)
 	}
-	d.wantRejected(plain(`{"id":"","d":[]}`), "column id: ")
+	d.wantRejected(plain(`{"id":"","d":[]}`), `the column "id"`)
 }
 
 func testLiteralPlaceholders(f *fixture) {

@@ -15,6 +15,8 @@ import (
 
 var errRelative = errors.New("the value would depend on the time of writing: send the date or time itself")
 
+var errNoText = errors.New("the value has a NUL or is no UTF-8, which only bytea can hold")
+
 // checkFit returns an error for a text that PostgreSQL would round or cut for a column. It passes
 // the texts that PostgreSQL refuses by itself.
 func (c *column) checkFit(text []byte) error {
@@ -34,9 +36,15 @@ func (c *column) checkFit(text []byte) error {
 		if c.modifier >= 0 && len(text) > c.modifier-4 && utf8.RuneCount(text) > c.modifier-4 {
 			return dbsink.ErrCut
 		}
+	case "daterange", "datemultirange":
+		return checkBounds("date", text)
+	case "tsrange", "tsmultirange":
+		return checkBounds("timestamp", text)
+	case "tstzrange", "tstzmultirange":
+		return checkBounds("timestamptz", text)
 	case "oid": // PostgreSQL wraps negative numbers
 		if bytes.ContainsRune(text, '-') {
-			return dbsink.ErrRange
+			return dbsink.ErrChanged
 		}
 	case "name":
 		if len(text) > nameBytesMax {
@@ -51,7 +59,7 @@ func (c *column) checkFit(text []byte) error {
 }
 
 func (c *column) checkDecimal(text []byte) error {
-	if c.kind == "money" && hasDecimalComma(text) {
+	if c.kind == "money" && (hasDecimalComma(text) || !bytes.ContainsAny(text, "0123456789")) {
 		return dbsink.ErrChanged
 	}
 	scale, hasScale := c.scale()
@@ -127,7 +135,10 @@ func (c *column) fitInteger(dst []byte, start int) ([]byte, error) {
 
 // scale returns that with which the source writes a decimal column.
 func (e encoder) scale(c *column) (scale int, ok bool) {
-	if digits, err := strconv.ParseUint(e.MoneyDigits, 10, 5); err == nil && c.kind == "money" {
+	if c.kind != "money" || e.Assumes(e.MoneyDigits) {
+		return c.scale()
+	}
+	if digits, err := strconv.ParseUint(e.MoneyDigits, 10, 5); err == nil {
 		return int(digits), true
 	}
 	return c.scale()

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"regexp"
 	"strings"
@@ -43,7 +44,7 @@ var bareDate = sync.OnceValue(func() *regexp.Regexp {
 // PostgreSQL drops those in any spelling, so one that is not understood here is refused too.
 func (c *column) checkTime(text []byte) error {
 	if c.kind == "interval" {
-		return c.checkFraction(text)
+		return cmp.Or(c.checkFraction(text), c.checkIntervalFields(text))
 	}
 	date, clock, zone := c.splitTime(text)
 	if err := c.checkFraction(clock); err != nil {
@@ -53,6 +54,8 @@ func (c *column) checkTime(text []byte) error {
 	switch {
 	case c.kind == "date" && !isMidnight, c.kind != "timetz" && c.kind != "timestamptz" && !isUTC(zone):
 		return dbsink.ErrCut
+	case bytes.Contains(clock, []byte(":60")): // a leap second would become the next second
+		return dbsink.ErrRounded
 	case hasDoubtfulZone(date, zone):
 		return errZone
 	case c.kind == "time" || c.kind == "timetz":

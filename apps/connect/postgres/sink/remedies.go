@@ -37,11 +37,18 @@ func explain(s *shape, err error) error {
 		fallthrough
 	default:
 		_, context, _ := strings.Cut(refusal.Where, ", column ")
-		if name, _, _ := strings.Cut(context, ": "); t.byName[name] != nil {
-			err = fmt.Errorf("column %s: %w", name, err)
+		if name, _, _ := strings.Cut(context, ": "); t.byName[name].isRefusedBy(refusal.Code) {
+			err = &dbsink.Misfit{Column: name, Type: t.byName[name].typeSQL, Reason: err}
 		}
 	}
 	return fmt.Errorf("the table %s: %w", t.SQL, err)
+}
+
+// isRefusedBy reports whether an error while reading a column's value is about that value. Some
+// types raise a syntax error, and hstore an internal one in older versions.
+func (c *column) isRefusedBy(code string) bool {
+	return c != nil && (strings.HasPrefix(code, "22") || strings.HasPrefix(code, "23") || code == "42601" ||
+		(code == "XX000" && c.kind == "hstore"))
 }
 
 func (s *shape) ExplainOrder(err error) error {

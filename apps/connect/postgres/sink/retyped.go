@@ -45,12 +45,18 @@ func isTimeType(kind string) bool {
 // only a number's leading zeros count there.
 func (e encoder) checkKind(c *column, d connect.Data, text []byte) error {
 	given, isText := d.Value.(string)
+	_, isBytes := d.Value.([]byte)
+	_, isInteger := convert.Int64(d.Value)
+	isRaw := isBytes && dbsink.LogicalName(d.Schema) == ""
 	switch {
-	case isText && e.Defers(d.Schema):
 	case isText:
-		if !e.keepsText(c, d.Schema, given, text) {
-			return dbsink.ErrChanged
+		if !e.keepsText(c, d.Schema, given, text) || c.reinterprets(text) {
+			return e.Tolerate(d.Schema, dbsink.ErrChanged, e.isKey, false)
 		}
+	case isRaw && c.reinterprets(text), c.isNetwork() && c.reinterprets(text):
+		return e.Tolerate(d.Schema, dbsink.ErrChanged, e.isKey, false)
+	case !e.IsCaptured && isTimeType(c.kind) && !isInteger && !isRaw:
+		return e.Tolerate(d.Schema, dbsink.ErrNoUnit, e.isKey, false)
 	case !e.IsCaptured, e.isPhysical:
 	case c.kind == "bool":
 		if _, isBool := d.Value.(bool); !isBool && !e.IsFromMySQL() { // PostgreSQL takes only 0 and 1
@@ -61,7 +67,6 @@ func (e encoder) checkKind(c *column, d connect.Data, text []byte) error {
 			return dbsink.ErrChanged
 		}
 	case isTimeType(c.kind):
-		_, isInteger := convert.Int64(d.Value)
 		if !isInteger || (d.Schema != nil && d.Schema.Name == "" && !e.HasTimeSetting) {
 			return dbsink.ErrChanged
 		}
@@ -69,12 +74,30 @@ func (e encoder) checkKind(c *column, d connect.Data, text []byte) error {
 	return nil
 }
 
+func (c *column) isNetwork() bool { return c.kind == "inet" || c.kind == "cidr" }
+
+// reinterprets reports whether a column would take a text for something else: 007 for the number 7,
+// 10 for the network 10.0.0.0/8, b for no bits, or {5} for five seconds.
+func (c *column) reinterprets(text []byte) bool {
+	switch {
+	case c.isNetwork():
+		return !bytes.ContainsAny(text, ":/") && bytes.Count(text, []byte(".")) < 3
+	case c.isBits():
+		return len(text) == 1 && text[0] > '1'
+	case c.kind == "interval" && len(bytes.Trim(text, "0123456789")) > 0:
+		return bytes.ContainsAny(text, "{[(")
+	case c.isNumber(), c.kind == "money", c.kind == "oid", c.kind == "interval":
+		digits := bytes.TrimLeft(text, " +-")
+		return len(digits) > 1 && digits[0] == '0' && '0' <= digits[1] && digits[1] <= '9'
+	}
+	return false
+}
+
 func (e encoder) keepsText(c *column, s *connect.Schema, given string, text []byte) bool {
 	kind := c.kind
 	switch isTime := kind == "date" || kind == "time" || kind == "timestamp" || kind == "timestamptz"; {
 	case !e.IsCaptured, e.Rounds && s != nil:
-		digits := bytes.TrimLeft(text, " +-")
-		return !c.isNumber() || len(digits) < 2 || digits[0] != '0' || digits[1] < '0' || digits[1] > '9'
+		return true
 	// A transform may have written it.
 	case isTime && (!e.IsEvent || dbsink.LogicalType(dbsink.LogicalName(s)) != ""):
 		return true
@@ -89,25 +112,24 @@ func (e encoder) keepsText(c *column, s *connect.Schema, given string, text []by
 	return spelling == nil || spelling.MatchString(given)
 }
 
-// explainType adds to an error the statement that makes a column fit a field, if there is one.
-func (e encoder) explainType(t *table, c *column, f *dbsink.Field, err error) error {
+// retypeRemedy names the statement that makes a column fit a field, if there is one.
+func (e encoder) retypeRemedy(t *table, c *column, f *dbsink.Field, err error) string {
 	isChanged := errors.Is(err, dbsink.ErrChanged)
-	if !isChanged && !errors.Is(err, dbsink.ErrRange) && !errors.Is(err, dbsink.ErrRounded) &&
-		!errors.Is(err, dbsink.ErrCut) {
-		return err
+	if !isChanged && !dbsink.IsTooNarrow(err) {
+		return ""
 	}
 	wider := columnType(*f, c.isInteger(), e.IsEvent)
 	switch {
 	case c.isArray && f.Schema == nil:
-		return err
+		return ""
 	case f.Schema == nil && !isChanged && c.modifier >= 0 && c.kind != "bpchar":
 		wider = c.kind
 	case wider == "bigint" && c.kind == "int8":
 		wider = "numeric"
 	}
 	if wider == c.kind && c.modifier < 0 || wider == c.typeSQL {
-		return err
+		return ""
 	}
-	return fmt.Errorf("%w; if the source has changed its type, run ALTER TABLE %s ALTER %s TYPE %s, and if that needs USING, "+
-		"have the table read again afterwards: some rows can have their new values already", err, t.SQL, quote(c.name), wider)
+	return fmt.Sprintf("if the source has changed its type, run ALTER TABLE %s ALTER %s TYPE %s, and if that needs USING, "+
+		"have the table read again afterwards: some rows can have their new values already", t.SQL, quote(c.name), wider)
 }

@@ -169,7 +169,7 @@ func (s *shape) AppendLine(dst []byte, encoding dbsink.Encoding, r *dbsink.Row) 
 		e.isKey = i < s.Keys
 		dst, err = e.appendField(dst, c, &r.Fields[i])
 		if err != nil {
-			return nil, 0, e.explainType(s.table, c, &r.Fields[i], err)
+			return nil, 0, e.misfit(s.table, c, &r.Fields[i], err)
 		}
 		if i < s.Keys {
 			keyBytes = len(dst) - start

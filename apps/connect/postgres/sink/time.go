@@ -10,7 +10,11 @@ import (
 func (e encoder) appendInteger(dst []byte, c *column, name string, n int64) ([]byte, error) {
 	if isTimeType(c.kind) {
 		if name == "" && e.HasUnits {
-			name = e.TimeType(c.kind, c.modifier)
+			var err error
+			name, err = e.TimeType(c.kind, c.modifier, n)
+			if err != nil {
+				return nil, err
+			}
 		}
 		if dbsink.LogicalType(name) == "" {
 			return nil, dbsink.ErrNoUnit
@@ -26,8 +30,8 @@ func (e encoder) dropsExact(c *column, f *dbsink.Field) bool {
 		return false
 	}
 	if isTimeType(c.kind) && !e.isKey && bytes.HasPrefix(f.Exact, []byte("0000-00-00")) {
-		e.Counts["rounded"]++
+		e.Count("rounded")
 		return true
 	}
-	return e.Defers(f.Schema)
+	return e.Tolerate(f.Schema, dbsink.ErrChanged, e.isKey, false) == nil
 }

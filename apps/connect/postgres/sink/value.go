@@ -8,6 +8,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/convert"
@@ -31,7 +32,9 @@ func (e encoder) appendField(dst []byte, c *column, f *dbsink.Field) (_ []byte, 
 	switch {
 	case f.Exact != nil && (!e.isPhysical || f.Value == nil) && !e.dropsExact(c, f):
 		dst = append(dst, f.Exact...)
-		if !c.isArray {
+		if c.isArray {
+			err = e.checkLiteral(c, f.Schema, f.Exact)
+		} else {
 			err = e.checkValue(c, f.Schema, f.Exact)
 		}
 	case f.Value == nil:
@@ -42,7 +45,10 @@ func (e encoder) appendField(dst []byte, c *column, f *dbsink.Field) (_ []byte, 
 		dst, err = e.appendItem(dst, c, f.Data)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the column %q of type %s: %w", c.name, c.typeSQL, err)
+		return nil, err
+	}
+	if bytes.IndexByte(dst[start:], 0) >= 0 || !utf8.Valid(dst[start:]) {
+		return nil, errNoText
 	}
 	return escape(dst, start, "\\\t\n\r", `\tnr`), nil
 }
@@ -73,10 +79,7 @@ func (e encoder) appendArray(dst []byte, c *column, d connect.Data) (_ []byte, e
 	values, isArray := d.Value.([]any)
 	if !isArray {
 		if literal, isText := d.Value.(string); isText {
-			if c.isRelative([]byte(literal)) && !e.Defers(d.Schema) {
-				return nil, errRelative
-			}
-			return append(dst, literal...), nil
+			return append(dst, literal...), e.checkLiteral(c, d.Schema, []byte(literal))
 		}
 		return nil, errors.New("the value is no array")
 	}
@@ -170,7 +173,7 @@ func (e encoder) appendText(dst []byte, c *column, d connect.Data) ([]byte, erro
 	case []byte:
 		return appendBytes(dst, c, d.Schema, v)
 	}
-	return appendObject(dst, c, d)
+	return e.appendObject(dst, c, d)
 }
 
 func appendFloat(dst []byte, f float64, bits int) []byte {
@@ -185,16 +188,14 @@ func (e encoder) appendString(dst []byte, c *column, s *connect.Schema, text str
 	case c.isJSON() && s == nil && !e.IsCaptured:
 		return convert.AppendJSON(dst, connect.Data{Value: text})
 	case c.kind == "bytea" && s != nil && e.IsCaptured && (e.Binary == "" || e.Binary == "bytes"):
-		if !e.Defers(s) {
-			return nil, dbsink.ErrEncoded
-		}
+		return append(dst, text...), e.Tolerate(s, dbsink.ErrEncoded, e.isKey, false)
 	case c.kind == "bytea" && s != nil && !e.IsCaptured:
 		return appendBytes(dst, c, s, []byte(text))
 	case c.kind == "bytea", c.isBits() && s == nil && e.IsCaptured:
 		if c.isBits() {
-			e.Binary = ""
+			e.Binary = "bytes"
 		}
-		decoded, err := e.DecodeBytes(text)
+		decoded, err := e.DecodeBinary(text)
 		if err != nil {
 			return nil, err
 		}
@@ -204,7 +205,7 @@ func (e encoder) appendString(dst []byte, c *column, s *connect.Schema, text str
 		return e.AppendEventDecimal(dst, text, scale, hasScale)
 	case c.kind == "hstore" && strings.HasPrefix(text, "{"):
 		if object, err := convert.ParseJSON([]byte(text)); err == nil {
-			return appendObject(dst, c, connect.Data{Value: object})
+			return e.appendObject(dst, c, connect.Data{Value: object})
 		}
 	case c.kind == "timestamptz" || c.kind == "timestamp" || c.kind == "date":
 		return dbsink.AppendISO(dst, text), nil
@@ -249,7 +250,7 @@ func appendBits(dst []byte, c *column, s *connect.Schema, value []byte) ([]byte,
 }
 
 // appendObject appends a struct, a map or an array for a column that is neither JSON nor an array.
-func appendObject(dst []byte, c *column, d connect.Data) ([]byte, error) {
+func (e encoder) appendObject(dst []byte, c *column, d connect.Data) ([]byte, error) {
 	switch {
 	case c.kind == "geometry", c.kind == "geography":
 		wkb, err := dbsink.ExtendedWKB(d)
@@ -257,7 +258,10 @@ func appendObject(dst []byte, c *column, d connect.Data) ([]byte, error) {
 	case c.kind == "point":
 		x, _ := d.Field("x")
 		y, _ := d.Field("y")
-		return fmt.Appendf(dst, "(%v,%v)", x.Value, y.Value), nil
+		return fmt.Appendf(dst, "(%v,%v)", x.Value, y.Value), e.checkPoint(d)
+	case c.kind == "bytea": // PostgreSQL would read the backslashes of JSON as escapes
+		encoded, err := convert.AppendReadableJSON(nil, d)
+		return hex.AppendEncode(append(dst, `\x`...), encoded), err
 	case c.kind == "numeric" && dbsink.HasFields(d, "scale", "value"):
 		return dbsink.AppendVariableDecimal(dst, d)
 	case c.kind == "hstore" && convert.IsObject(d):

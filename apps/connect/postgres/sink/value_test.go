@@ -133,7 +133,8 @@ func testPlainJSON(f *fixture) {
 	f.want("SELECT * FROM t ORDER BY n", `1|a|NULL|NULL|NULL;1.25|NULL|t|{"x": [1]}|NULL;NULL|NULL|NULL|NULL|3`)
 
 	f.exec("ALTER TABLE t ALTER later TYPE numeric(3, 1)")
-	d.wantRejected(plain(`{"later":0.25}`), "rounded")
+	d.write(plain(`{"later":0.25}`))
+	f.want("SELECT later FROM t WHERE later > 0 ORDER BY 1", "0.25;3.0")
 }
 
 // testRecordedEvents applies Debezium's own events, and compares with the statements behind them.
