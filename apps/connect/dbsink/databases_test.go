@@ -67,6 +67,15 @@ func runOnMySQL(t *testing.T, server *servers.MySQL) {
 		settings: []string{"connection.url=" + server.JDBCURL("shop"), "connection.user=root"}}
 	runSuite(t, db)
 
+	// MySQL's parser reads this double as 1.
+	const doubles = "[0.5, 0.9999999999999999]"
+	db.create("json")
+	k := db.open("t")
+	k.write(row(1, connect.String(doubles)), "")
+	if got := db.rows("SELECT v FROM t"); got[0] != doubles && k.status["coerced"] != "1" {
+		t.Errorf("%s is stored as %s, with the status %v", doubles, got, k.status)
+	}
+
 	// A URL needs no database if the tables' names have one.
 	db.open("orders", confluent, "connection.url="+server.JDBCURL(""), "table.name.format=named.${topic}",
 		"auto.create=true").write(row(7, connect.String("a")), "")

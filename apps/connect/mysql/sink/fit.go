@@ -42,8 +42,6 @@ func (c *column) checkBytes(value []byte) error {
 
 func (c *column) checkText(text []byte) error {
 	switch {
-	case c.kind == "json":
-		return checkJSON(text)
 	case c.kind == "enum":
 		return c.checkLabel(string(text))
 	case c.kind == "set":
@@ -235,8 +233,7 @@ func (c *column) integerBits() int {
 }
 
 // checkJSON refuses a number that MySQL would round. Its JSON has integers of 64 bits and doubles.
-func checkJSON(text []byte) error {
-	const printedDigitsMax = 17
+func (e *encoder) checkJSON(text []byte) error {
 	for i, inString := 0, false; i < len(text); i++ {
 		switch b := text[i]; {
 		case b == '\\':
@@ -246,14 +243,28 @@ func checkJSON(text []byte) error {
 		case !inString && (b == '-' || ('0' <= b && b <= '9')):
 			number := text[i : len(text)-len(bytes.TrimLeft(text[i:], "0123456789+-.eE"))]
 			i += len(number) - 1
-			digits, _ := dbsink.SplitNumber(make([]byte, 0, 40), number)
-			if len(digits) <= printedDigitsMax && dbsink.CheckFloat(number, 64) == nil {
-				continue
-			}
-			if n, isWhole := new(big.Int).SetString(string(number), 10); !isWhole || (!n.IsInt64() && !n.IsUint64()) {
-				return errRoundedJSON
+			if err := e.checkJSONNumber(number); err != nil {
+				return err
 			}
 		}
 	}
+	return nil
+}
+
+// checkJSONNumber only counts a double whose last bits MySQL's parser can change, since most
+// computed doubles are such.
+func (e *encoder) checkJSONNumber(number []byte) error {
+	const exactDigitsMax, exactPowerMax, printedDigitsMax = 15, 22, 17
+	digits, power := dbsink.SplitNumber(make([]byte, 0, 40), number)
+	if len(digits) <= exactDigitsMax && max(power, -power) <= exactPowerMax {
+		return nil
+	}
+	if n, isWhole := new(big.Int).SetString(string(number), 10); isWhole && (n.IsInt64() || n.IsUint64()) {
+		return nil
+	}
+	if len(digits) > printedDigitsMax || dbsink.CheckFloat(number, 64) != nil {
+		return errRoundedJSON
+	}
+	e.Count("coerced")
 	return nil
 }

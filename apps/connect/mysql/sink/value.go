@@ -103,6 +103,9 @@ func (e *encoder) appendLiteral(dst []byte, c *column, text []byte) ([]byte, err
 	if !utf8.Valid(text) {
 		return nil, errors.New("the value is no UTF-8")
 	}
+	if c.kind == "json" {
+		return appendQuoted(dst, text), e.tolerate(c, e.checkJSON(text))
+	}
 	if c.kind == "char" { // the column pads by itself
 		text = bytes.TrimRight(text, " ")
 	}
