@@ -50,6 +50,8 @@ type Task struct {
 	Group, Name string
 	// Cluster is the ID of the brokers' cluster. Check and Inspect get none.
 	Cluster string
+	// FeatureLevel is the feature level of the brokers. It is 0 for Kafka, and in Check and Inspect.
+	FeatureLevel int
 	// Index counts from 0 and is below Count.
 	Index, Count int
 	Config       Config
@@ -64,6 +66,9 @@ type Task struct {
 	// can. In Check and Inspect it is nil until the worker has read the offsets.
 	FindPositions func(field, text string) map[string][]Fields
 }
+
+// HasLevel reports whether the task may store a format that came with a feature level.
+func (t *Task) HasLevel(level int) bool { return t.FeatureLevel == 0 || t.FeatureLevel >= level }
 
 // Owns reports whether a piece of work, such as a file, falls to this task.
 func (t *Task) Owns(name string) bool {

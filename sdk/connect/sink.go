@@ -88,8 +88,6 @@ type SinkTask struct {
 	OrderKeys func(ctx context.Context, topic string) (isKept bool, err error)
 	// OffsetsGroup is the consumer group in which an operator sets the sink's offsets.
 	OffsetsGroup string
-	// FeatureLevel is the feature level of the brokers, or 0 for Kafka.
-	FeatureLevel int
 }
 
 // NewTopic is a topic that a sink writes to. A size below 1 is the broker's default.

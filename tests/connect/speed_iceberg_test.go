@@ -28,23 +28,27 @@ const (
 // measures the memory of new workers for 5 and for 50 times -connect.rows keys.
 func TestSpeedOfIceberg(t *testing.T) {
 	b := startMeasuring(t)
-	producer := b.NewClient(t)
+	producer := b.NewClient(t, kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)))
 	m := tableMeasurement{measurement{t: t, admin: kadm.NewClient(producer)}, producer, servers.StartIceberg(t, nil)}
 	_, err := m.admin.CreateTopic(t.Context(), 1, 1, nil, "control-iceberg")
 	must(t, err)
-	orders := m.fill("orders", 5**rows/2, 1)
+	orders := m.fill("orders", 1, 5**rows/2, 1)
 	appends := func(table string) string { return m.write(table, apacheAppends, orders, orders.appended()) }
 	startOwn := func() { m.worker = startWorker(m.t, b.Addr, m.ice.Warehouse) }
 	m.part(t, "troupe", func() {
 		startOwn()
 		m.warmAndMeasure("troupe", appends)
 	})
-	m.part(t, "upserts", func() {
-		startOwn()
-		m.warmAndMeasure("upserts", func(table string) string {
-			return m.write(table, ownUpserts+" commit.interval.ms=10000", orders, orders.upserted())
+	for _, partitions := range []int32{1, 12} {
+		name := fmt.Sprint("upserts", partitions, "_")
+		m.part(t, name, func() {
+			topic := m.fill(name, partitions, 5**rows/2, 1)
+			startOwn()
+			m.warmAndMeasure(name, func(table string) string {
+				return m.write(table, ownUpserts+" commit.interval.ms=10000", topic, topic.upserted())
+			})
 		})
-	})
+	}
 	m.part(t, "java", func() {
 		// An idle task of Apache's sink reads its control topic only once in this interval.
 		m.worker = startJava(m.t, b.Addr, servers.IcebergPlugins(m.t), "offset.flush.interval.ms=1000")
@@ -57,7 +61,7 @@ func TestSpeedOfIceberg(t *testing.T) {
 	for _, keys := range []int{5 * *rows, 50 * *rows} {
 		name := fmt.Sprint("keys", keys)
 		m.part(t, name, func() {
-			topic := m.fill(name, keys, 10)
+			topic := m.fill(name, 1, keys, 10)
 			startOwn()
 			m.t.Log(m.write(name, ownUpserts, topic, topic.upserted()))
 		})
@@ -70,7 +74,7 @@ type tableMeasurement struct {
 	ice      *servers.Iceberg
 }
 
-// orderTopic describes records that have their offset in the field seq.
+// orderTopic describes records that have their number in the field seq.
 type orderTopic struct {
 	name    string
 	records int
@@ -93,8 +97,8 @@ func (o *orderTopic) upserted() tableTotals {
 	return totals
 }
 
-func (m *tableMeasurement) fill(name string, keys, keysPerUpdate int) *orderTopic {
-	_, err := m.admin.CreateTopic(m.t.Context(), 1, 1, nil, name)
+func (m *tableMeasurement) fill(name string, partitions int32, keys, keysPerUpdate int) *orderTopic {
+	_, err := m.admin.CreateTopic(m.t.Context(), partitions, 1, nil, name)
 	must(m.t, err)
 	topic := &orderTopic{name: name}
 	m.produce(topic, keys, keysPerUpdate)
@@ -106,7 +110,7 @@ func (m *tableMeasurement) produce(o *orderTopic, keys, keysPerUpdate int) {
 	random := rand.New(rand.NewPCG(1, 0))
 	var batch []*kgo.Record
 	add := func(id int) {
-		batch = append(batch, &kgo.Record{Topic: o.name, Value: fmt.Appendf(nil,
+		batch = append(batch, &kgo.Record{Topic: o.name, Key: fmt.Append(nil, id), Value: fmt.Appendf(nil,
 			`{"id":%d,"seq":%d,"customer":"customer-%d","price":%d.25,"paid":true,"note":"order %x of the day"}`,
 			id, o.records, random.IntN(5000), random.IntN(900), random.Uint32())})
 		o.latest[id] = o.records
@@ -131,10 +135,13 @@ func (m *tableMeasurement) write(table, settings string, from *orderTopic, want 
 	figures = m.cost(from.records, func() {
 		put(m.t, m.worker.rest, table, catalog, strings.Fields(settings+" "+plainJSON),
 			[]string{"topics=" + from.name, "iceberg.tables=speed." + table})
-		wait.Equal(m.t, 20*time.Minute, int64(from.records), func() int64 {
+		wait.Equal(m.t, 20*time.Minute, int64(from.records), func() (sum int64) {
 			time.Sleep(200 * time.Millisecond)
 			offsets, _ := m.admin.FetchOffsets(m.t.Context(), "connect-"+table) // it is tried again
-			return offsets[from.name][0].At
+			for _, offset := range offsets[from.name] {
+				sum += offset.At
+			}
+			return sum
 		})
 		wait.Equal(m.t, patience, want, func() tableTotals { return m.totals(table) })
 	})

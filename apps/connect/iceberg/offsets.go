@@ -101,11 +101,11 @@ func readOffsets(ctx context.Context, t *table.Table, key string) (offsets, erro
 }
 
 // addTo stores the offsets with a commit.
-func (o offsets) addTo(c *table.Change, key string, featureLevel int) {
+func (o offsets) addTo(c *table.Change, key string, mayUseHeader bool) {
 	encoded, _ := json.Marshal(o)
 	c.Properties = map[string]string{key: string(encoded)}
 	c.Summary = maps.Clone(c.Properties)
-	if len(encoded) > summaryBytesMax && (featureLevel == 0 || featureLevel >= headerLevel) {
+	if len(encoded) > summaryBytesMax && mayUseHeader {
 		c.ListHeader = c.Summary
 		c.Summary = map[string]string{key: inHeader}
 	}

@@ -17,7 +17,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/apps/connect/state"
-	"github.com/troupe-broker/troupe/internal/client/anynode"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/fetch"
 	"github.com/troupe-broker/troupe/internal/client/link"
@@ -32,10 +31,9 @@ import (
 func openReceipts(u *run, hasOffsets bool) (*receipts, error) {
 	ctx, cancel := context.WithTimeout(u.ctx, state.TransactionTimeout)
 	defer cancel()
-	cluster, levelErr := anynode.Hedge(ctx, u.storedCluster)
-	s := &receipts{run: u, isHeld: cluster == "", logs: map[connect.Partition]describedLog{}}
+	s := &receipts{run: u, isHeld: u.isBelow(clusterLevel), logs: map[connect.Partition]describedLog{}}
 	stored, err := u.env.Offsets.Receipts(u.id.Connector)
-	if err := cmp.Or(levelErr, err); err != nil || len(stored) == 0 {
+	if err != nil || len(stored) == 0 {
 		return s, err
 	}
 	partitions := map[connect.Partition]bool{}

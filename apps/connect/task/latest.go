@@ -8,7 +8,6 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/plan"
 	"github.com/troupe-broker/troupe/apps/connect/state"
-	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -31,10 +30,6 @@ func (u *run) beginAtEnds(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	isHeld, err := level.IsBelow(ctx, u.env.Cluster.Kafka, orderLevel)
-	if err != nil {
-		return err
-	}
 	ends := state.GroupOffsets{Group: u.plan.Group, Offsets: map[connect.Partition]state.Progress{}}
 	var records []*kgo.Record
 	for _, p := range topics.partitions() {
@@ -43,7 +38,7 @@ func (u *run) beginAtEnds(ctx context.Context) error {
 			return err
 		}
 		progress := state.NewProgress(topics[p.Topic].ID, end)
-		progress.MayOrder = !isHeld
+		progress.MayOrder = !u.isBelow(orderLevel)
 		ends.Offsets[p] = progress
 		records = append(records, u.env.Offsets.ProgressRecord(u.id.Connector, p, &progress))
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/apps/connect/state"
-	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -19,8 +18,6 @@ type ledger struct {
 	*run
 	// cluster is stored with each progress.
 	cluster string
-	// level is the cluster's feature level, or 0 for Kafka.
-	level int16
 	// mayOrder has the topics that may leave several tasks for one.
 	mayOrder map[string]bool
 	topics   layout
@@ -66,10 +63,6 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 	}
 	l := &ledger{run: u, topics: topics, spans: sinkSpans{}, places: map[connect.Partition]*place{}}
 	l.mayOrder = topicsToOrder(topics, offsets)
-	l.level, err = level.Of(ctx, u.env.Cluster.Kafka)
-	if err != nil {
-		return nil, err
-	}
 	if !l.isBelow(clusterLevel) {
 		l.cluster = u.clusterID
 	}

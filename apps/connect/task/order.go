@@ -23,8 +23,12 @@ func (l *ledger) orderKeys(ctx context.Context, topic string) (isKept bool, err 
 	switch {
 	case l.isOrdered || l.topics[topic].Partitions < 2:
 		return true, nil
-	case l.plan.Config.Text(plan.KeyOrderSetting) == "false",
-		!hasOneTask && (l.isBelow(orderLevel) || !l.mayOrder[topic]):
+	case l.plan.Config.Text(plan.KeyOrderSetting) == "false", !hasOneTask && !l.mayOrder[topic]:
+		return false, nil
+	case !hasOneTask && l.isBelow(orderLevel):
+		delete(l.mayOrder, topic) // one report is enough
+		l.report.setDetail("key order", "several tasks do not keep it below feature level 6: if "+topic+
+			" has got more partitions, set key.order=true")
 		return false, nil
 	case l.isBelow(orderLevel):
 		l.wantsOrder = true

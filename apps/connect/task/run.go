@@ -11,7 +11,9 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/plan"
 	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/internal/client/anynode"
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/client/tracing"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -35,6 +37,8 @@ type run struct {
 
 	producer  *state.Producer
 	clusterID string
+	// level is the cluster's feature level, or 0 for Kafka.
+	level int16
 	// isOrdered is set if each topic of a sink falls to one task, which merges its partitions.
 	isOrdered bool
 
@@ -67,6 +71,7 @@ func (u *run) close() bool {
 func (u *run) task() connect.Task {
 	t := u.plan.Task(u.env.Cluster.Group, u.id.Task)
 	t.Cluster = u.clusterID
+	t.FeatureLevel = int(u.level)
 	t.Log = u.log
 	t.FindPositions = u.env.Offsets.FindPositions
 	t.Report = func(name, value string) { u.report.setDetail(name, u.plan.Redact(value)) }
@@ -116,6 +121,12 @@ func (u *run) fence(options ...kgo.Opt) error {
 	ctx, cancel := context.WithTimeout(u.ctx, 2*state.TransactionTimeout)
 	defer cancel()
 	u.clusterID, err = u.env.Cluster.ID(ctx)
+	if err != nil {
+		return err
+	}
+	u.level, err = anynode.Hedge(ctx, func(ctx context.Context) (int16, error) {
+		return level.Of(ctx, u.env.Cluster.Kafka)
+	})
 	if err != nil {
 		return err
 	}

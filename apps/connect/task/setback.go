@@ -11,7 +11,6 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/state"
 	"github.com/troupe-broker/troupe/internal/client/fault"
-	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/client/mirrors"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/protocol"
@@ -64,16 +63,8 @@ func (s setbacks) hasMoved(stored state.Progress) bool {
 	return stored.Cluster != "" && stored.Cluster != s.cluster
 }
 
-// storedCluster returns the Cluster for a sink's progress or a source's receipts.
-func (u *run) storedCluster(ctx context.Context) (string, error) {
-	if isHeld, err := level.IsBelow(ctx, u.env.Cluster.Kafka, clusterLevel); err != nil || isHeld {
-		return "", err
-	}
-	return u.clusterID, nil
-}
-
 // isBelow reports whether the cluster had a lower feature level when the task was opened.
-func (l *ledger) isBelow(wanted int16) bool { return l.level > 0 && l.level < wanted }
+func (u *run) isBelow(wanted int16) bool { return u.level > 0 && u.level < wanted }
 
 // loadCopyEnds returns none if the brokers have no mirrors, or the user may not see them. A sink
 // that needs an end then fails, and names a command.

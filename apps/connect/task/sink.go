@@ -81,7 +81,6 @@ func runSink(u *run) (err error) {
 	t.Rewind = s.rewind
 	t.OrderKeys = s.orderKeys
 	t.OffsetsGroup = u.plan.Group
-	t.FeatureLevel = int(s.level)
 	t.ReadBacklog = u.readBacklog
 	t.MayBeAhead = s.hasSetback()
 	for name, topic := range s.topics {
