@@ -112,6 +112,8 @@ func Open(t *connect.Task) (Catalog, error) {
 		return nil, err
 	case kindOf(t.Config) == "rest":
 		return openREST(t, p)
+	case p[locationProperty] != "":
+		return nil, invalid(locationProperty, "it has no effect without a REST catalog")
 	}
 	return openDirectory(t, p)
 }

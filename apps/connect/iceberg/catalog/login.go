@@ -71,6 +71,13 @@ func newLogin(c *connection, p fileio.Properties, base *url.URL, header http.Hea
 	return l, err
 }
 
+// withToken returns a login that sends a fixed bearer token.
+func (l *login) withToken(bearer string) *login {
+	fixed := &login{connection: l.connection, sign: l.sign, current: make(chan token, 1)}
+	fixed.current <- token{authorization: "Bearer " + bearer}
+	return fixed
+}
+
 // newGrant returns the request for a token. Only the catalog's own server gets its headers.
 func newGrant(p fileio.Properties, base *url.URL, header http.Header) (*request, error) {
 	const property = "oauth2-server-uri"

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -29,6 +30,8 @@ type rest struct {
 	asksForKeys bool
 	// files has a *fileio.Files for the URL of each table that was loaded.
 	files sync.Map
+	// tokens has the token that came with a table, or "", by the same URL.
+	tokens sync.Map
 }
 
 // loadedTable is a response with a table. That to a commit has no credentials.
@@ -99,9 +102,31 @@ func (c *rest) Check(ctx context.Context) error {
 	}
 	s, err := newSession(c.base, c.own.properties, server)
 	if err == nil {
+		s.login, err = c.loginFor(server)
+	}
+	if err == nil {
 		c.current.Store(s)
 	}
 	return err
+}
+
+// loginFor takes a token and the fields of token requests from the server's configuration. The
+// server cannot choose where the client's secret goes, or have requests signed.
+func (c *rest) loginFor(server serverConfig) (*login, error) {
+	own := c.own.properties
+	all, p := server.Defaults.With(own).With(server.Overrides), maps.Clone(own)
+	for _, name := range [...]string{"token", "scope", "audience", "resource"} {
+		isOutranked := name == "token" && own["credential"] != "" && server.Overrides[name] == ""
+		if all[name] != "" && !isOutranked {
+			p[name] = all[name]
+		}
+	}
+	hasOtherLogin := c.login.sign != nil || own["rest.auth.basic.username"] != "" || own["rest.auth.type"] == "none" ||
+		c.own.header.Get("Authorization") != ""
+	if hasOtherLogin || maps.Equal(p, own) {
+		return c.login, nil
+	}
+	return newLogin(c.login.connection, p, c.base, c.own.header)
 }
 
 func (c *rest) sessionFor(ctx context.Context, name Name) (*session, error) {
@@ -148,17 +173,17 @@ func (c *rest) explainChange(r response, err, conflict error) error {
 func unknown(cause error) error { return connect.Unavailable(fmt.Errorf("%w: %v", ErrUnknown, cause)) }
 
 // sendForKeys asks for credentials. A catalog that cannot vend any may refuse the whole request.
-func (c *rest) sendForKeys(ctx context.Context, q request) (response, error) {
+func (c *rest) sendForKeys(ctx context.Context, s *session, q request) (response, error) {
 	if c.asksForKeys {
 		asking := q
 		asking.header = q.header.Clone()
 		asking.header.Set(delegationHeader, "vended-credentials")
-		r, err := c.login.send(ctx, asking)
+		r, err := s.login.send(ctx, asking)
 		if err != nil || (r.status != http.StatusBadRequest && r.status != http.StatusForbidden) {
 			return r, err
 		}
 	}
-	return c.login.send(ctx, q)
+	return s.login.send(ctx, q)
 }
 
 func (c *rest) Load(ctx context.Context, name Name) (*Table, error) {
@@ -166,7 +191,7 @@ func (c *rest) Load(ctx context.Context, name Name) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := c.sendForKeys(ctx, s.request(s.table(name), nil))
+	r, err := c.sendForKeys(ctx, s, s.request(s.table(name), nil))
 	switch {
 	case err != nil:
 		return nil, err
@@ -201,6 +226,7 @@ func (c *rest) adoptTable(s *session, name Name, r response) (*Table, error) {
 	}))
 	files := stored.(*fileio.Files)
 	files.SetAccess(access)
+	c.tokens.Store(s.table(name), t.Config["token"])
 	return &Table{t.Metadata, t.Location, files}, nil
 }
 
@@ -209,15 +235,9 @@ func (c *rest) Create(ctx context.Context, name Name, d Definition) (*Table, err
 	if err != nil {
 		return nil, err
 	}
-	d.Spec.Fields = append([]spec.PartitionField{}, d.Spec.Fields...)
-	body, err := json.Marshal(object{"name": name.Table, "schema": d.Schema, "partition-spec": &d.Spec,
-		"properties": d.propertiesIn(s.properties), "stage-create": false})
-	if err != nil {
-		return nil, err
-	}
 	// A login may use a namespace that it must not create.
 	namespaceErr := c.createNamespace(ctx, s, namespaceOf(name))
-	r, err := c.sendForKeys(ctx, s.request(s.tables(name), body))
+	r, err := c.sendDefinition(ctx, s, name, d)
 	switch err := c.explainChange(r, err, ErrExists); {
 	case errors.Is(err, ErrNotFound):
 		return nil, fmt.Errorf("the table's namespace cannot be created: %w", cmp.Or(namespaceErr, err))
@@ -232,7 +252,7 @@ func (c *rest) createNamespace(ctx context.Context, s *session, levels []string)
 	for n := range levels {
 		// Texts can always be marshaled.
 		body, _ := json.Marshal(object{"namespace": levels[:n+1], "properties": object{}})
-		switch r, err := c.login.send(ctx, s.request(s.namespaces, body)); {
+		switch r, err := s.login.send(ctx, s.request(s.namespaces, body)); {
 		case err != nil:
 			return err
 		case !r.isSuccess() && r.status != http.StatusConflict:
@@ -260,7 +280,7 @@ func (c *rest) Commit(ctx context.Context, name Name, needs []spec.Requirement, 
 	if err != nil {
 		return nil, err
 	}
-	r, err := c.login.send(ctx, s.request(s.table(name), body))
+	r, err := c.sendCommit(ctx, s, name, body)
 	if err := c.explainChange(r, err, ErrConflict); err != nil {
 		return nil, err
 	}
@@ -269,4 +289,23 @@ func (c *rest) Commit(ctx context.Context, name Name, needs []spec.Requirement, 
 		return nil, unknown(err)
 	}
 	return &Table{t.Metadata, t.Location, files.(fileio.IO)}, nil
+}
+
+// sendCommit uses the table's own token, if it has any. Loading the table renews that token.
+func (c *rest) sendCommit(ctx context.Context, s *session, name Name, body []byte) (response, error) {
+	q := s.request(s.table(name), body)
+	for isRenewed := false; ; isRenewed = true {
+		stored, _ := c.tokens.Load(q.url)
+		bearer, _ := stored.(string)
+		if bearer == "" {
+			return s.login.send(ctx, q)
+		}
+		r, err := s.login.withToken(bearer).send(ctx, q)
+		if err != nil || !r.isUnauthorized() || isRenewed {
+			return r, err
+		}
+		if _, err := c.Load(ctx, name); err != nil {
+			return r, err
+		}
+	}
 }

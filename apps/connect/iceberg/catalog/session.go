@@ -22,6 +22,8 @@ type session struct {
 	header     http.Header
 	// namespaces is the URL of their collection.
 	namespaces string
+	// login is nil until the server has sent its configuration.
+	login *login
 }
 
 func newSession(base *url.URL, own fileio.Properties, server serverConfig) (*session, error) {
@@ -34,7 +36,8 @@ func newSession(base *url.URL, own fileio.Properties, server serverConfig) (*ses
 		}
 	}
 	header, err := headerOf(p)
-	return &session{p, header, strings.TrimRight(root+"/v1/"+escapePrefix(p["prefix"]), "/") + "/namespaces"}, err
+	return &session{properties: p, header: header,
+		namespaces: strings.TrimRight(root+"/v1/"+escapePrefix(p["prefix"]), "/") + "/namespaces"}, err
 }
 
 // escapePrefix keeps slashes and escapes, since catalogs send their prefixes ready for a URL.

@@ -22,6 +22,7 @@ func Settings() []connect.Setting {
 		{Name: "catalog-impl", Doc: "Java's class of the catalog, in place of the type."},
 		{Name: "uri", Doc: "The URL of a REST catalog, without /v1."},
 		{Name: "warehouse", Doc: "The warehouse in a REST catalog, or else the directory of the tables."},
+		{Name: locationProperty, Doc: "The root of new tables, for a REST catalog that chooses no location."},
 		{Name: "prefix", Doc: "The part of all paths after /v1. Most catalogs supply it."},
 		{Name: "namespace-separator", Doc: "The text between the levels of a namespace in a URL. The default is %1F."},
 		{Name: "header." + delegationHeader, Doc: "vended-credentials asks the catalog for access to the store."},

@@ -146,6 +146,9 @@ func PropertiesOf(c connect.Config) (Properties, error) {
 		}
 	}
 	for name, value := range c.Below(Prefix) {
+		if isJavaVariable(strings.TrimSpace(value)) {
+			return nil, connect.Invalid(Prefix+name, "only Java reads a variable from env:NAME: write ${env:NAME}")
+		}
 		if value := strings.TrimSpace(value); value != "" || strings.HasPrefix(name, "header.") {
 			own[name] = value
 		}
@@ -166,4 +169,10 @@ func PropertiesOf(c connect.Config) (Properties, error) {
 		return nil, explain(amazon, err)
 	}
 	return p, probe.Close()
+}
+
+// isJavaVariable reports whether a value has the form env:NAME.
+func isJavaVariable(value string) bool {
+	name, has := strings.CutPrefix(value, "env:")
+	return has && name != "" && strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz0123456789_") == ""
 }
