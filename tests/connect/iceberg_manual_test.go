@@ -66,7 +66,7 @@ func TestFromATopicToAQuery(t *testing.T) {
 			}
 		}
 	}
-	if results != 5 {
+	if results != 6 {
 		t.Errorf("the page has %d results", results)
 	}
 }

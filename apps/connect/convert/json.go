@@ -47,6 +47,8 @@ type jsonConverter struct {
 	wrapsAll bool
 	// readsText is set if bytes that are no JSON are a string.
 	readsText bool
+	// keepsHalfPairs is set if the sink decides on half of a surrogate pair.
+	keepsHalfPairs bool
 	// content is the schema of all payloads, or nil.
 	content *connect.Schema
 	// heads has the text of an envelope before its payload.
@@ -67,7 +69,7 @@ func newJSONConverter(use connect.Use) (connect.Converter, error) {
 	enable, b := use.Config.Text("schemas.enable"), behaviorOf(use.Config)
 	c := &jsonConverter{writer: jsonWriterOf(use.Config), isEnveloped: enable == "true", isPlain: enable == "false",
 		wrapsAll: enable == "true" || (b.wrapsSchemaless && !use.IsDefault), readsText: use.IsDefault && use.IsKey,
-		behavior: b}
+		behavior: b, keepsHalfPairs: use.IsLossless && !use.IsKey}
 	content := strings.TrimSpace(use.Config.Text("schema.content"))
 	if content == "" {
 		return c, nil
@@ -198,6 +200,10 @@ func (c *jsonConverter) decode(topic string, data []byte) (connect.Data, error) 
 
 func (c *jsonConverter) payload(data []byte, start int, s *connect.Schema) (connect.Data, error) {
 	value, err := readJSON(data, start, s, c.writer.prefersDefault)
+	if err != nil && c.keepsHalfPairs {
+		r := jsonReader{scanner: scanner{keepsHalfPairs: true}, prefersDefault: c.writer.prefersDefault}
+		value, err = r.read(data, start, s)
+	}
 	return connect.Data{Schema: s, Value: value}, err
 }
 

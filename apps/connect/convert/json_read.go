@@ -22,8 +22,13 @@ func withoutMark(data []byte) []byte { return bytes.TrimPrefix(data, []byte("\uF
 
 // readJSON reads the value that fills data[start:]. The schema can be nil.
 func readJSON(data []byte, start int, s *connect.Schema, prefersDefault bool) (any, error) {
-	r := jsonReader{scanner: scanner{text: string(data[start:]), before: data[:start]}, allowance: allowanceFor(data),
-		prefersDefault: prefersDefault}
+	return (&jsonReader{prefersDefault: prefersDefault}).read(data, start, s)
+}
+
+func (r *jsonReader) read(data []byte, start int, s *connect.Schema) (any, error) {
+	r.text = string(data[start:])
+	r.before = data[:start]
+	r.allowance = allowanceFor(data)
 	value, err := r.value(s)
 	if err != nil {
 		return nil, err

@@ -15,6 +15,8 @@ type scanner struct {
 	// before is the part of the document before text. Only errors read it.
 	before []byte
 	depth  int
+	// keepsHalfPairs leaves half of a surrogate pair in a value for [EscapeHalfPairs].
+	keepsHalfPairs bool
 }
 
 // JSONError is a fault at a position of a JSON text.
@@ -119,6 +121,9 @@ func (s *scanner) name(open byte) (string, error) {
 		return "", s.expected("a colon")
 	}
 	s.at++
+	if s.keepsHalfPairs {
+		name = EscapeHalfPairs(name)
+	}
 	return name, nil
 }
 
@@ -147,6 +152,11 @@ func (s *scanner) quoted() (string, error) {
 			r, ok := s.escape()
 			if !ok {
 				return "", s.expected(`an escape such as \\ or \n`)
+			}
+			if utf16.IsSurrogate(r) && s.keepsHalfPairs {
+				unescaped = appendHalfPair(append(unescaped, text[start:i]...), r)
+				start = s.at
+				continue
 			}
 			if utf16.IsSurrogate(r) { // UTF-8 has no form for it, and a replacement would merge keys
 				s.at = i

@@ -11,7 +11,6 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/catalog"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/rows"
-	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/table"
 	"github.com/troupe-broker/troupe/apps/connect/scrub"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -23,6 +22,7 @@ var errNoKey = errors.New("the record has no key to find its row by: set " + def
 // prepare makes the table ready for a change, and reports whether it needs [target.apply]. It
 // changes no row, so a misfit leaves nothing behind.
 func (t *target) prepare(ctx context.Context, c *change, later []connect.Record) (isWanted bool, err error) {
+	c.renames = t.shape.renames
 	if t.table == nil {
 		if err := t.find(ctx, c, later); err != nil || t.table == nil {
 			return false, err
@@ -33,6 +33,9 @@ func (t *target) prepare(ctx context.Context, c *change, later []connect.Record)
 	}
 	if c.op == opTruncate {
 		return true, t.checkTruncate(c.record)
+	}
+	if err := t.followSettings(ctx); err != nil {
+		return false, err
 	}
 	if err := t.chooseKey(ctx, c); err != nil {
 		return false, err
@@ -112,7 +115,8 @@ func (t *target) chooseKey(ctx context.Context, c *change) error {
 		}
 		ids, err := t.shape.findColumns(t.shape.schema, names)
 		if err != nil {
-			return fmt.Errorf("%w: set %s", err, defaultPrefix+keysEnding)
+			return fmt.Errorf("%w: set %s, or %s=OLD:NEW if a column was renamed", err, defaultPrefix+keysEnding,
+				tableSetting(t.name, renamesEnding))
 		}
 		if err := t.commit(ctx); err != nil {
 			return err
@@ -125,7 +129,7 @@ func (t *target) chooseKey(ctx context.Context, c *change) error {
 		}
 	}
 	if c.event.IsEvent && t.shape.givenKeys == nil {
-		return c.checkKey(t.shape.keys, &t.session.options.rules)
+		return c.checkKey(t.name, t.shape.keys, &t.session.options.rules)
 	}
 	return nil
 }
@@ -191,10 +195,7 @@ func (t *target) evolve(ctx context.Context, c *change, later []connect.Record, 
 		if err != nil || next == nil {
 			return err
 		}
-		updates := []spec.Update{spec.AddSchema(next, max(m.LastColumnID, next.LastID())), spec.SetCurrentSchema(-1)}
-		return t.table.Commit(ctx, table.Change{Updates: append(updates, m.MappingUpdates(next)...),
-			Requirements: []spec.Requirement{spec.AssertCurrentSchema(m.CurrentSchemaID),
-				spec.AssertLastColumnID(m.LastColumnID)}})
+		return t.table.Commit(ctx, withSchema(table.Change{}, m, next))
 	})
 	if err != nil || t.table.Metadata().CurrentSchemaID == t.shape.schema.ID {
 		return err
@@ -241,6 +242,9 @@ func (t *target) apply(ctx context.Context, c *change) (err error) {
 	}
 	if err == nil && c.op == opUpdate && !bytes.Equal(sh.key, sh.oldKey) {
 		err = t.writer.Delete(sh.oldKey, false)
+	}
+	if c.writesRow() && !isOutdated {
+		t.noteDeviations(c)
 	}
 	m := t.session.newMark(r.From, r.Offset+1, r.Checksum)
 	if sh.keys != nil {

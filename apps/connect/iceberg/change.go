@@ -38,6 +38,8 @@ type change struct {
 	row connect.Data
 	// isCaptured is set if the sink applies the record as a change of a database's table.
 	isCaptured bool
+	// renames belongs to the table that the change is prepared for.
+	renames map[string]string
 }
 
 // readChange fills c with a record. Any error is that of a bad record.
@@ -103,9 +105,19 @@ func (c *change) appendFields(fields []rows.Field, row connect.Data) []rows.Fiel
 		if hasUnits {
 			d = cdc.WithUnit(d, c.event.Unit(name))
 		}
-		fields = append(fields, rows.Field{Name: name, Data: d})
+		fields = append(fields, rows.Field{Name: c.newName(row, name), Data: d})
 	}
 	return fields
+}
+
+// newName follows a renamed column. A row that also has the new name has reused the old name.
+func (c *change) newName(row connect.Data, name string) string {
+	if renamed, has := c.renames[name]; has {
+		if _, isReused := row.Field(renamed); !isReused {
+			return renamed
+		}
+	}
+	return name
 }
 
 // addKey takes the columns that the fields lack, or have as null, from a record's key.
@@ -154,23 +166,25 @@ func (c *change) keyColumns() (names []string) {
 		return []string{keyColumn}
 	}
 	for name := range convert.Fields(key) {
-		names = append(names, name)
+		names = append(names, c.newName(key, name))
 	}
 	return names
 }
 
 // checkKey fails if the source's table has another primary key than its copy.
-func (c *change) checkKey(columns []string, r *rows.Rules) error {
+func (c *change) checkKey(table string, columns []string, r *rows.Rules) error {
 	count, isSame := 0, true
 	for name := range convert.Fields(c.record.Key) {
 		count++
+		name = c.newName(c.record.Key, name)
 		isSame = isSame && slices.ContainsFunc(columns, func(column string) bool { return r.IsSameName(name, column) })
 	}
 	if count == 0 || (isSame && count == len(columns)) {
 		return nil
 	}
-	return fmt.Errorf("its key is %q, and that of offset %d of %s is %q: choose one with %s",
-		columns, c.record.Offset, c.record.From, c.keyColumns(), defaultPrefix+keysEnding)
+	return fmt.Errorf("its key is %q, and that of offset %d of %s is %q: if a column was renamed, set %s=OLD:NEW; "+
+		"otherwise choose columns that all rows have with %s", columns, c.record.Offset, c.record.From,
+		c.keyColumns(), tableSetting(table, renamesEnding), tableSetting(table, keysEnding))
 }
 
 var (

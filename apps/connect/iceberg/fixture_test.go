@@ -171,7 +171,9 @@ func (f *fixture) open(more ...string) *driver {
 }
 
 func (f *fixture) tryOpen(more ...string) (*driver, error) {
-	config, err := f.class.NewConfig(settings(), connecttest.Settings(f.settings(more...)...))
+	more = append([]string{"errors.tolerance=all"}, more...) // Reject returns no error
+	known := append(settings(), connect.Setting{Name: "errors.tolerance"})
+	config, err := f.class.NewConfig(known, connecttest.Settings(f.settings(more...)...))
 	f.must(err)
 	epoch := f.epoch.Add(1)
 	t := &connect.SinkTask{Checkpoints: connect.Checkpoints{source: f.committed}, Partitions: map[string]int32{"t": 1},

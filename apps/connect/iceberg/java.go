@@ -21,8 +21,8 @@ type behavior struct {
 	skipsUnrouted bool
 	// keepsPhysicalTypes gives Debezium's logical types the columns of their numbers and texts.
 	keepsPhysicalTypes bool
-	// roundsDecimals rounds a number to its column's scale, instead of rejecting it.
-	roundsDecimals bool
+	// coercesValues rounds or cuts a value to fit its column, instead of rejecting it.
+	coercesValues bool
 	// dropsUnknownFields leaves out fields without a column, if the schema may not evolve.
 	dropsUnknownFields bool
 	// expectsPredecessor checks Java's control topic even if no known table has a commit of Java's.
@@ -33,7 +33,7 @@ func behaviorOf(c connect.Config) behavior {
 	if c.JavaClass() == "" {
 		return behavior{}
 	}
-	return behavior{needsTables: true, skipsUnrouted: true, keepsPhysicalTypes: true, roundsDecimals: true,
+	return behavior{needsTables: true, skipsUnrouted: true, keepsPhysicalTypes: true, coercesValues: true,
 		dropsUnknownFields: true, expectsPredecessor: true}
 }
 

@@ -57,7 +57,7 @@ func newOptions(c connect.Config) (*options, error) {
 	o.reportsShared = c.Text(moveSetting) == "" && o.routePath != nil
 	o.rules = rows.Rules{ForcesOptional: c.Bool(optionalSetting), IgnoresCase: c.Bool(ignoreCaseSetting),
 		UsesDefaults: c.Bool(nullDefaultSetting), KeepsPhysicalTypes: b.keepsPhysicalTypes,
-		RoundsDecimals: b.roundsDecimals}
+		CoercesValues: b.coercesValues}
 	_, err := catalog.ParseName(o.qualify("table"))
 	errs := []error{invalid(namespaceSetting, err)}
 	for _, name := range c.List(tablesSetting) {
@@ -71,7 +71,7 @@ func newOptions(c connect.Config) (*options, error) {
 		errs = append(errs, invalid(tablePrefix+name, o.addTableSetting(name, strings.TrimSpace(value))))
 	}
 	_, err = spec.ParsePartitionSpec(c.Text(defaultPrefix+partitionEnding), nil)
-	errs = append(errs, invalid(defaultPrefix+partitionEnding, err), o.checkRouting(), o.checkKeys())
+	errs = append(errs, invalid(defaultPrefix+partitionEnding, err), o.checkRouting(), o.checkKeys(), o.checkColumns())
 	for _, prefix := range []string{createPrefix, writePrefix} {
 		for name, value := range c.Below(prefix) {
 			errs = append(errs, invalid(prefix+name, o.checkProperty(name, value)))
@@ -101,9 +101,10 @@ func (o *options) addTableSetting(setting, value string) (err error) {
 	dot := strings.LastIndexByte(setting, '.')
 	name, ending := o.qualify(setting[:max(dot, 0)]), setting[dot+1:]
 	o.own[[2]string{name, ending}] = value
+	endings := []string{keysEnding, partitionEnding, branchEnding, routeEnding, typesEnding, renamesEnding}
 	switch {
-	case dot < 1 || !slices.Contains([]string{keysEnding, partitionEnding, branchEnding, routeEnding}, ending):
-		return errors.New("it has no effect: a table has id-columns, partition-by, commit-branch and route-regex")
+	case dot < 1 || !slices.Contains(endings, ending):
+		return errors.New("it has no effect: a table has " + strings.Join(endings, ", "))
 	case o.tables != nil && !slices.Contains(o.tables, name):
 		return fmt.Errorf("it has no effect, since %s does not list %q", tablesSetting, name)
 	case ending == partitionEnding:
@@ -186,7 +187,7 @@ func (o *options) qualify(name string) string {
 }
 
 func (o *options) topicTable(topic string) string {
-	return o.qualify(strings.ReplaceAll(topic, ".", "_"))
+	return o.qualify(catalog.TableFor(o.config, topic))
 }
 
 // noteName returns that of a table's branch in a [note].

@@ -75,7 +75,7 @@ func (o *options) checkTombstone(r *connect.Record) error {
 		"set %s=true if no two tables share a key, or delete with %s", routeSetting, moveSetting, operationSetting)}
 }
 
-// checkTopics refuses topics that would share a table only because their dots are replaced.
+// checkTopics refuses topics that would share a table only because characters are replaced.
 func (o *options) checkTopics(topics map[string]int32) error {
 	owners := map[string]string{}
 	for topic := range topics {

@@ -19,10 +19,13 @@ import (
 // shape turns changes into the rows, keys and columns of one table. It has no input or output.
 type shape struct {
 	options *options
+	rules   rows.Rules
+	// renames has the new names of top-level fields, by their old names.
+	renames map[string]string
 	branch  string
 	// givenKeys are the ID columns of the settings, and identifiers those of the schema.
 	givenKeys, identifiers []string
-	// keys are the columns by which rows are replaced, or nil while they are appended.
+	// keys are the fields by which rows are replaced, or nil while they are appended.
 	keys     []string
 	metadata []string
 	schema   *spec.Schema
@@ -30,6 +33,10 @@ type shape struct {
 	builder, keyBuilder *rows.Builder
 	// seen has the schemas of records that were compared with the table's.
 	seen map[*connect.Schema]bool
+	// latest is the schema of the latest captured row.
+	latest *connect.Schema
+	// followsSettings is set once the columns have their chosen names and types.
+	followsSettings bool
 
 	// These describe the latest change. oldKey is the key of the row before it.
 	fields      []rows.Field
@@ -40,20 +47,36 @@ type shape struct {
 }
 
 func newShape(o *options, name string) shape {
+	renames, _ := parseRenames(o.own[[2]string{name, renamesEnding}]) // newOptions has checked them
 	return shape{options: o, givenKeys: split(o.ofTable(name, keysEnding), ","), seen: map[*connect.Schema]bool{},
-		branch: o.ofTable(name, branchEnding)}
+		branch: o.ofTable(name, branchEnding), rules: o.rulesOf(name), renames: renames}
 }
 
 func (s *shape) bind(m *spec.Metadata, keys []string) {
 	s.schema = m.Schema()
-	s.keys = keys
-	s.builder = s.options.rules.NewBuilder(s.schema, m.NameMapping())
-	s.keyBuilder = s.options.rules.NewBuilder(s.schema, m.NameMapping())
+	s.keys = nil
+	for _, name := range keys {
+		column := s.schema.Find(name)
+		s.keys = append(s.keys, strings.TrimSuffix(name, column.Name)+rows.FieldName(column))
+	}
+	s.rules.Keys = keys
+	s.rules.Partitions = partitionFields(m)
+	s.rules.IsInferred = s.options.infersTypes(m.Properties)
+	s.builder = s.rules.NewBuilder(s.schema, m.NameMapping())
+	s.keyBuilder = s.rules.NewBuilder(s.schema, m.NameMapping())
 	s.metadata = s.options.metadataColumns(s.schema, keys != nil)
 	s.identifiers = nil
 	for _, id := range s.schema.IdentifierFieldIDs {
 		s.identifiers = append(s.identifiers, s.schema.Name(id))
 	}
+}
+
+// partitionFields includes the fields of earlier partitionings.
+func partitionFields(m *spec.Metadata) (all []spec.PartitionField) {
+	for _, p := range m.Specs {
+		all = append(all, p.Fields...)
+	}
+	return all
 }
 
 // keyFor returns the columns by which a change finds its row, or nil if it is appended.
@@ -80,7 +103,8 @@ func (s *shape) findColumns(schema *spec.Schema, names []string) (ids []int, err
 	for _, name := range names {
 		found := schema.Find(name)
 		schema.Walk(func(f *spec.Field, full string, _ []int) {
-			if found == nil && s.options.rules.IsSameName(name, full) {
+			isRenamed := strings.TrimSuffix(full, f.Name)+rows.FieldName(f) == name
+			if isRenamed || (found == nil && s.options.rules.IsSameName(name, full)) {
 				found = f
 			}
 		})
@@ -155,62 +179,30 @@ func (s *shape) isNewSchema(schema *connect.Schema) bool {
 	return true
 }
 
-// extend returns the schema that the fields need, or nil if the table keeps its own.
-func (s *shape) extend(m *spec.Metadata, c *change, later []connect.Record) (*spec.Schema, error) {
-	if !s.options.evolves {
-		return nil, nil
-	}
-	next, err := s.newColumns(m.Schema(), m.NameMapping(), m.LastColumnID, c, later)
-	if err != nil {
-		return nil, misfit{err}
-	}
-	if next.Equal(m.Schema()) {
-		return nil, nil
-	}
-	for _, f := range m.Spec().Fields { // the catalog would refuse it
-		if column := next.Find(f.Name); column != nil && column.ID > m.LastColumnID {
-			return nil, misfit{fmt.Errorf("the field %q has the name of a partition field", f.Name)}
-		}
-	}
-	return next, nil
-}
-
-// newColumns fails unless the fields fit its result, so that a bad record changes no table.
-func (s *shape) newColumns(old *spec.Schema, names spec.NameMapping, lastID int, c *change,
-	later []connect.Record) (*spec.Schema, error) {
-	rules := &s.options.rules
-	next, err := rules.Extend(old, names, s.fields, c.row.Schema != nil)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := rules.NewBuilder(next, names).Build(s.fields); err != nil {
-		return nil, err
-	}
-	var other change
-	for i := 0; c.row.Schema == nil && i < len(later) && (i > 0 || !next.Equal(old)); i++ {
-		if later[i].Topic == c.record.Topic && s.options.readChange(&other, &later[i]) == nil {
-			rules.Foresee(next.Fields, other.row)
-		}
-	}
-	spec.AssignIDs(next.Fields, lastID)
-	return next, next.Check()
-}
-
 // define returns a new table for a change. Any error is that of a bad record.
 func (s *shape) define(c *change, later []connect.Record, partitioning string) (d catalog.Definition, err error) {
 	keys, err := s.keyFor(c)
 	if err != nil {
 		return d, err
 	}
-	s.readFields(c, keys, s.options.metadataColumns(nil, keys != nil))
+	s = new(*s) // the table may not come about
+	s.keys = keys
+	s.metadata = s.options.metadataColumns(nil, keys != nil)
+	s.readFields(c, keys, s.metadata)
 	if keys == nil {
 		keys = s.givenKeys
 	}
 	s.borrowFields(c, later, partitioning)
-	if err := rows.MarkTimes(s.fields, partitioning); err != nil {
-		return d, err
+	d.Properties = map[string]string{}
+	if !s.rules.CoercesValues {
+		d.Properties[inferredProperty] = "true"
 	}
-	d.Schema, err = s.newColumns(&spec.Schema{}, nil, 0, c, later)
+	if s.options.config.Bool(maintainSetting) {
+		d.Properties["write.metadata.delete-after-commit.enabled"] = "true"
+	}
+	maps.Copy(d.Properties, s.options.config.Below(createPrefix))
+	s.rules.IsInferred = s.options.infersTypes(d.Properties)
+	d.Schema, err = s.firstSchema(c, later, partitioning)
 	if err != nil {
 		return d, err
 	}
@@ -222,16 +214,11 @@ func (s *shape) define(c *change, later []connect.Record, partitioning string) (
 		return d, err
 	}
 	setIdentifiers(d.Schema, ids)
-	partitions, err := spec.ParsePartitionSpec(partitioning, d.Schema)
+	partitions, err := spec.ParsePartitionSpec(withColumnNames(partitioning, d.Schema), d.Schema)
 	if err != nil {
 		return d, err
 	}
 	d.Spec = *partitions
-	d.Properties = map[string]string{}
-	if s.options.config.Bool(maintainSetting) {
-		d.Properties["write.metadata.delete-after-commit.enabled"] = "true"
-	}
-	maps.Copy(d.Properties, s.options.config.Below(createPrefix))
 	return d, nil
 }
 

@@ -16,14 +16,16 @@ import (
 func testPlainJSON(f *fixture) {
 	d := f.open("iceberg.tables.default-partition-by=day(at)")
 	d.write(`{"at":"2024-02-29T23:00:00-02:00","price":10,"tags":[],"user":{}}`, `{"at":0,"Price":1.5}`)
-	d.write(`{"tags":[{"a":1},{"b":true}],"user":{"name":"x"}}`, `{"junk":1,"price":"high"}`, `[1]`, `{"at_day":1}`)
-	d.write(`{"twin":1,"TWIN":2}`, `{"":1}`)
+	d.write(`{"tags":[{"a":1},{"b":true}],"user":{"name":"x"}}`, `{"junk":1,"price":"high"}`, `[1]`)
 	first := `{"at":"2024-03-01T01:00:00.000000Z","price":10,"tags":null,"user":null}`
 	f.wantAll(first, `{"at":"1970-01-01T00:00:00.000000Z","price":1.5,"tags":null,"user":null}`,
 		`{"at":null,"price":null,"tags":[{"a":1,"b":null},{"a":null,"b":true}],"user":{"name":"x"}}`)
 	march := servers.IcebergFilter{Column: "at", Op: ">=", Value: "2024-03-01T00:00:00.000000Z"}
 	f.same(f.ice.ReadAll(f.T, f.table, march), first)
-	f.wantRejected(`field "price"`, "no struct", "partition field", "same column", "no column")
+	f.wantRejected(`field "price"`, "no struct")
+	d.write(`{"at_day":1,"tags":[]}`)
+	f.same(f.ice.ReadAll(f.T, f.table, servers.IcebergFilter{Column: "at_day_", Op: "notnull"}),
+		`{"at":null,"at_day_":1,"price":null,"tags":[],"user":null}`)
 }
 
 func typed(fields, payload string) string {
@@ -37,7 +39,8 @@ func testLogicalTypes(f *fixture) {
 		{`"int32","name":"io.debezium.time.Date"`, `-1`, `"1969-12-31"`},
 		{`"int64","name":"io.debezium.time.MicroTime"`, `3600000001`, `"01:00:00.000001"`},
 		{`"int64","name":"io.debezium.time.Timestamp"`, `1`, `"1970-01-01T00:00:00.001000"`},
-		{`"int64","name":"io.debezium.time.NanoTimestamp"`, `-1`, `"1969-12-31T23:59:59.999999"`},
+		{`"int64","name":"io.debezium.time.NanoTimestamp"`, `-1`, `"1969-12-31T23:59:59.999999999"`},
+		{`"int64","name":"io.debezium.time.NanoTimestamp"`, `-1000`, `"1969-12-31T23:59:59.999999"`},
 		{`"int64","name":"io.debezium.time.MicroTimestamp"`, `9223372036825200000`, `"9999-12-31T23:59:59.999999"`},
 		{`"string","name":"io.debezium.time.ZonedTimestamp"`, `"2024-01-01T01:00:00.5+01:00"`, `"2024-01-01T00:00:00.500000Z"`},
 		{`"string","name":"io.debezium.time.IsoDate"`, `"2024-02-29Z"`, `"2024-02-29"`},

@@ -31,9 +31,10 @@ func (t *target) noteWaiting(r *connect.Record) {
 
 // status reports the facts about a task.
 type status struct {
-	task    *connect.SinkTask
-	targets map[string]*target
-	inexact cdc.Inexact
+	task       *connect.SinkTask
+	targets    map[string]*target
+	inexact    cdc.Inexact
+	deviations deviations
 	// skipped counts the records that the settings leave out.
 	skipped int64
 	// shown has the tables in the status, and dropped the fields without a column.
@@ -65,6 +66,7 @@ func (s *status) showTables() {
 		s.task.Report(tablestatus.Prefix+text.Escape(name), s.describe(s.targets[name]))
 	}
 	s.shown = names
+	s.deviations.show(s.task)
 	if s.skipped > 0 {
 		s.task.Report("skipped", strconv.FormatInt(s.skipped, 10))
 	}

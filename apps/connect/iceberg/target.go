@@ -31,8 +31,6 @@ type target struct {
 	// loaded is when the catalog was last asked.
 	loaded time.Time
 	shape  shape
-	// fixed has the reasons for which columns could not be widened, by their IDs.
-	fixed map[int]error
 
 	// stored has the task's marks in the table, and next those after the waiting changes.
 	stored, next marks
@@ -52,8 +50,7 @@ type target struct {
 }
 
 func newTarget(s *session, name string) *target {
-	return &target{session: s, name: name, shape: newShape(s.options, name), fixed: map[int]error{},
-		otherKeys: map[string]bool{}}
+	return &target{session: s, name: name, shape: newShape(s.options, name), otherKeys: map[string]bool{}}
 }
 
 // load opens the table, if it exists.

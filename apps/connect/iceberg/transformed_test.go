@@ -27,7 +27,7 @@ func testConvertedTimes(f *fixture) {
 	f.open().after(all...).write(`{"a":1731508712229,"b":-86400000,"c":1000,"d":1,"e":0}`)
 	f.open().write(`{"a":1731508712229224}`)
 	f.want(`{"a":"2024-11-13T14:38:32.229000Z","b":"1969-12-31","c":"00:00:01.000000","d":1,"e":0}`)
-	f.wantRejected("unix.precision")
+	f.wantRejected("millis, micros or nanos")
 }
 
 func testFlattenedWithoutHeaders(f *fixture) {

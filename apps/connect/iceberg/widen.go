@@ -10,86 +10,88 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/delta"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/rows"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
+	"github.com/troupe-broker/troupe/apps/connect/iceberg/table"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// Iceberg cannot promote a long to a double. So a number of plain JSON that does not fit gets a new
-// column of the same name, in one commit with copies of all files.
+// Iceberg can promote few types, and not even a long to a double. For the others, a new column of
+// the same name replaces the old column, in one commit with copies of all files.
 
-// widenedProperty is set in a table in which the sink has replaced a column.
-const widenedProperty = "troupe.widened"
-
-// prepareWidened is [target.prepareRow] that widens the columns of numbers if they need that.
+// prepareWidened is [target.prepareRow] that widens columns if their values need that.
 func (t *target) prepareWidened(ctx context.Context, c *change, later []connect.Record) error {
+	rules := &t.shape.rules
 	for {
 		err := t.prepareRow(ctx, c, later)
 		narrow, isNarrow := errors.AsType[*rows.NarrowError](err)
-		if !isNarrow || narrow.Column == 0 || !t.session.options.evolves {
+		if !isNarrow || !narrow.IsAutomatic || !rules.Evolves {
 			return err
 		}
-		cause := t.fixed[narrow.Column]
-		if cause == nil {
-			cause = t.widen(ctx, narrow.Column)
-		}
-		if errors.Is(cause, delta.ErrFixed) {
+		column, _ := t.table.Metadata().Schema().Field(narrow.Column)
+		if cause := rules.Fixed[narrow.Column]; cause != nil {
 			return misfit{fmt.Errorf("%w; %w", err, cause)}
 		}
-		if cause != nil {
-			return cause
+		if column == nil { // another task has replaced it
+			return delta.ErrWidened
+		}
+		// The next attempt either does without a fixed column's change, or reports the cause.
+		known := len(rules.Fixed)
+		if err := t.widen(ctx, narrow); err != nil && (!errors.Is(err, delta.ErrFixed) || len(rules.Fixed) == known) {
+			return err
 		}
 	}
 }
 
-// widen also returns nil if another writer has changed the schema first.
-func (t *target) widen(ctx context.Context, column int) error {
+// widen also returns nil if another writer has changed the schema first. A change that is not
+// automatic was asked for in the settings.
+func (t *target) widen(ctx context.Context, first *rows.NarrowError) error {
 	m := t.table.Metadata()
 	next := m.Schema().Clone()
-	for _, s := range m.Schemas {
-		next.ID = max(next.ID, s.ID+1)
-	}
-	for id := column; ; {
-		if err := t.shape.widen(m, next, id); err != nil {
+	for narrow := first; ; {
+		if err := t.shape.widen(m, next, narrow); err != nil {
 			return misfit{err}
 		}
 		if err := t.commit(ctx); err != nil {
 			return err
 		}
-		err := t.copyFiles(ctx, m, m.Schema(), next)
+		err := t.copyFiles(ctx, m, &delta.Widening{From: m.Schema(), To: next, IsForced: !first.IsAutomatic})
 		// An earlier row needs more.
-		if narrow, isNarrow := errors.AsType[*rows.NarrowError](err); isNarrow {
-			id = narrow.Column
+		if further, is := errors.AsType[*rows.NarrowError](err); is && further.IsAutomatic && first.IsAutomatic {
+			narrow = further
 			continue
 		}
 		if errors.Is(err, delta.ErrFixed) {
-			t.fixed[column] = err
+			t.shape.rules.Fixed[first.Column] = err
 		}
-		return cmp.Or(err, t.bind())
+		return cmp.Or(t.bind(), err)
 	}
 }
 
 // copyFiles commits a widening, unless the table's schema is no longer that of base.
-func (t *target) copyFiles(ctx context.Context, base *spec.Metadata, from, to *spec.Schema) error {
+func (t *target) copyFiles(ctx context.Context, base *spec.Metadata, w *delta.Widening) error {
 	t.session.task.Report("widening", text.Escape(t.name))
 	defer t.session.task.Report("widening", "")
-	w := delta.Widening{Table: t.table, From: from, To: to}
+	w.Table = t.table
+	w.Builder = (&rows.Rules{Types: t.shape.rules.Types, TypesSetting: t.shape.rules.TypesSetting,
+		IsInferred: t.shape.rules.IsInferred, MixesTypes: t.shape.rules.MixesTypes}).NewBuilder(w.To, nil)
 	return t.session.retry(ctx, func() error {
 		if err := t.refresh(ctx); err != nil {
 			return err
 		}
-		m, isNew := t.table.Metadata(), to.ID != base.CurrentSchemaID
+		m, isNew := t.table.Metadata(), w.To != base.Schema()
 		if m.CurrentSchemaID != base.CurrentSchemaID || (!isNew && t.narrowedSchema() == nil) {
 			return nil
+		}
+		if isNew && w.To.LastID() <= base.LastColumnID { // all types are promoted in place
+			return t.table.Commit(ctx, withSchema(table.Change{}, base, w.To))
 		}
 		c, err := w.Change(ctx)
 		if err != nil {
 			return err
 		}
-		c.Requirements = []spec.Requirement{spec.AssertCurrentSchema(base.CurrentSchemaID),
-			spec.AssertLastColumnID(base.LastColumnID)}
+		c.Requirements = []spec.Requirement{spec.AssertCurrentSchema(base.CurrentSchemaID)}
 		if isNew {
-			c.Properties = map[string]string{widenedProperty: "true"}
-			c.Updates = []spec.Update{spec.AddSchema(to, to.LastID()), spec.SetCurrentSchema(-1)}
+			c = withSchema(c, base, w.To)
 		}
 		return t.table.Commit(ctx, c)
 	})
@@ -99,8 +101,8 @@ func (t *target) copyFiles(ctx context.Context, base *spec.Metadata, from, to *s
 func (t *target) narrowedSchema() *spec.Schema {
 	m, head := t.table.Metadata(), t.table.Snapshot()
 	for _, s := range m.Schemas {
-		if head != nil && head.SchemaID != nil && *head.SchemaID == s.ID && m.Properties[widenedProperty] != "" {
-			return delta.Narrowed(m.Schema(), s)
+		if head != nil && head.SchemaID != nil && *head.SchemaID == s.ID && m.Properties[delta.WidenedProperty] != "" {
+			return delta.Narrowed(m, s)
 		}
 	}
 	return nil
@@ -109,38 +111,49 @@ func (t *target) narrowedSchema() *spec.Schema {
 // repeatWidening follows a rollback, which brings back the old files but not their schema.
 func (t *target) repeatWidening(ctx context.Context) error {
 	if from := t.narrowedSchema(); from != nil {
-		return t.copyFiles(ctx, t.table.Metadata(), from, t.table.Metadata().Schema())
+		m := t.table.Metadata()
+		return t.copyFiles(ctx, m, &delta.Widening{From: from, To: m.Schema(), IsForced: true})
 	}
 	return nil
 }
 
-// widen replaces a column of next, and then others until the fields fit.
-func (s *shape) widen(m *spec.Metadata, next *spec.Schema, id int) error {
-	rules := s.options.rules
+// widen changes a column of next, and then others until the fields fit or the settings are met.
+func (s *shape) widen(m *spec.Metadata, next *spec.Schema, narrow *rows.NarrowError) (err error) {
+	rules := s.rules
 	rules.Drop = func(string) {} // new fields get their columns afterwards
-	for {
-		if err := s.checkReplaceable(m, id); err != nil {
+	for narrow != nil {
+		column, _ := next.Field(narrow.Column)
+		if !column.Type.PromotesTo(narrow.To) {
+			if err := s.checkReplaceable(m, column.ID); err != nil {
+				rules.Fixed[column.ID] = err
+				return fmt.Errorf("%w; %w", narrow, err)
+			}
+			column.ID = 0
+		}
+		column.Type = narrow.To
+		spec.AssignIDs(next.Fields, max(m.LastColumnID, next.LastID()))
+		if !narrow.IsAutomatic {
+			narrow = rules.Types.FindOther(next)
+			continue
+		}
+		_, err = rules.NewBuilder(next, m.NameMapping()).Build(s.fields)
+		narrow, _ = errors.AsType[*rows.NarrowError](err)
+		if (narrow == nil || !narrow.IsAutomatic) && err != nil && !errors.Is(err, rows.ErrTwice) {
 			return err
 		}
-		column, _ := next.Field(id)
-		column.Type = rows.Wider(column.Type)
-		column.ID = max(m.LastColumnID, next.LastID()) + 1
-		_, err := rules.NewBuilder(next, m.NameMapping()).Build(s.fields)
-		narrow, isNarrow := errors.AsType[*rows.NarrowError](err)
-		if !isNarrow {
-			return err
-		}
-		id = narrow.Column
 	}
+	return next.Check()
 }
 
 func (s *shape) checkReplaceable(m *spec.Metadata, id int) error {
-	isUsed := slices.Contains(m.Schema().IdentifierFieldIDs, id) || slices.Contains(s.keys, m.Schema().Name(id))
-	for _, p := range m.Specs {
-		isUsed = isUsed || slices.ContainsFunc(p.Fields, func(f spec.PartitionField) bool { return f.SourceID == id })
-	}
+	isUsed := false
+	m.Schema().Select(id).Walk(func(f *spec.Field, name string, _ []int) {
+		isSource := func(p spec.PartitionField) bool { return p.SourceID == f.ID }
+		isUsed = isUsed || slices.Contains(m.Schema().IdentifierFieldIDs, f.ID) ||
+			slices.Contains(s.rules.Keys, name) || slices.ContainsFunc(partitionFields(m), isSource)
+	})
 	if isUsed {
-		return fmt.Errorf("%w, since the key or the partitioning uses it", delta.ErrFixed)
+		return fmt.Errorf("%w, since the key or the partitioning uses it: the type needs a new table", delta.ErrFixed)
 	}
 	for name, ref := range m.Refs {
 		if ref.Type != "tag" && name != cmp.Or(s.branch, spec.MainBranch) {

@@ -191,7 +191,7 @@ func testDeadLetters(f *fixture) {
 	c := connecttest.Start(f.T, Connector())
 	c.Broker.CreateTopic("t", 1)
 	produce(c, `{"n":0}`, `{"n":"bad"}`, `{"n":2}`)
-	f.start(c)
+	f.start(c, chosenTypes+"n:long")
 	c.AwaitError("sink", `offset 1 of t/0`)
 	f.await(c, numbered(0)...)
 	f.start(c, "errors.tolerance=all", "errors.deadletterqueue.topic.name=letters",

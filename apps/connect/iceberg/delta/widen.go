@@ -5,6 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/datafile"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/rows"
@@ -18,11 +21,17 @@ const widenedBytesMax = 10 << 30
 // ErrFixed is for a column that must keep its type.
 var ErrFixed = errors.New("the column cannot be widened")
 
-var errWidened = errors.New("another task has widened a column, so the uncommitted rows are written again")
+// WidenedProperty lists the IDs of the columns that have replaced others. Release 0.5.0 wrote
+// "true", and replaced only numbers.
+const WidenedProperty = "troupe.widened"
+
+// ErrWidened makes a task start again.
+var ErrWidened = errors.New("another task has widened a column, so the uncommitted rows are written again")
 
 // Narrowed returns a schema with the earlier columns in the place of those that have replaced them
 // with a wider type. It returns nil if there are none.
-func Narrowed(current, earlier *spec.Schema) (narrowed *spec.Schema) {
+func Narrowed(m *spec.Metadata, earlier *spec.Schema) (narrowed *spec.Schema) {
+	current := m.Schema()
 	if current.ID == earlier.ID {
 		return nil
 	}
@@ -36,7 +45,7 @@ func Narrowed(current, earlier *spec.Schema) (narrowed *spec.Schema) {
 	clone.Walk(func(f *spec.Field, _ string, _ []int) { delete(gone, f.ID) })
 	clone.Walk(func(f *spec.Field, name string, _ []int) {
 		old := byName[name]
-		if old != nil && gone[old.ID] && f.ID > earlier.LastID() && rows.IsWider(old.Type, f.Type) {
+		if old != nil && gone[old.ID] && f.ID > earlier.LastID() && (rows.IsWider(old.Type, f.Type) || isListed(m, f)) {
 			*f = *old
 			narrowed = clone
 		}
@@ -44,19 +53,27 @@ func Narrowed(current, earlier *spec.Schema) (narrowed *spec.Schema) {
 	return narrowed
 }
 
+func isListed(m *spec.Metadata, f *spec.Field) bool {
+	return slices.Contains(strings.Split(m.Properties[WidenedProperty], ","), strconv.Itoa(f.ID))
+}
+
 // checkColumns fails if uncommitted files have a column that readers would no longer see.
 func (w *Writer) checkColumns() error {
-	if len(w.files.stored) > 0 && Narrowed(w.table.Metadata().Schema(), w.schema) != nil {
-		return errWidened
+	if len(w.files.stored) > 0 && Narrowed(w.table.Metadata(), w.schema) != nil {
+		return ErrWidened
 	}
 	return nil
 }
 
-// Widening copies a table's files to a schema in which wider columns replace some numbers. Rows
+// Widening copies a table's files to a schema in which wider columns replace some others. Rows
 // keep their positions, so a copy stays valid while other tasks delete rows.
 type Widening struct {
 	Table    *table.Table
 	From, To *spec.Schema
+	// Builder makes the rows of To.
+	Builder *rows.Builder
+	// IsForced also copies a large table, and the files of other writers.
+	IsForced bool
 	// copies has the written files by the paths of their originals.
 	copies map[string]spec.DataFile
 }
@@ -71,7 +88,8 @@ func (x *Widening) Change(ctx context.Context) (c table.Change, err error) {
 	if err != nil {
 		return c, asConflict(err)
 	}
-	c = table.Change{Operation: "replace", SchemaID: &x.To.ID}
+	c = table.Change{Operation: "replace", SchemaID: &x.To.ID,
+		Properties: map[string]string{WidenedProperty: x.replacements()}}
 	var data []spec.Entry
 	for _, e := range live {
 		c.Removed = append(c.Removed, e.File.Path)
@@ -89,17 +107,43 @@ func (x *Widening) Change(ctx context.Context) (c table.Change, err error) {
 	return c, asConflict(err)
 }
 
-// checkFiles refuses a table with other writers, which could still commit the old column.
+func (x *Widening) replacements() string {
+	var ids []string
+	known := map[int]bool{}
+	x.From.Walk(func(f *spec.Field, _ string, _ []int) { known[f.ID] = true })
+	x.To.Walk(func(f *spec.Field, _ string, _ []int) {
+		if !known[f.ID] || isListed(x.Table.Metadata(), f) {
+			ids = append(ids, strconv.Itoa(f.ID))
+		}
+	})
+	return strings.Join(ids, ",")
+}
+
+// checkFiles refuses a table to which others add rows, since they could still commit the old
+// column. A compaction cannot do that: its commit fails once its input files are gone.
 func (x *Widening) checkFiles(live []spec.Entry) error {
+	m := x.Table.Metadata()
+	hasOtherAppends := slices.ContainsFunc(m.Snapshots, func(s *spec.Snapshot) bool {
+		return s.Summary["operation"] == "append" && !x.Table.IsOwn(s.ManifestList)
+	})
+	isCompacted := func(e *spec.Entry) bool {
+		s := m.Snapshot(e.SnapshotID)
+		return e.SequenceNumber < e.FileSequenceNumber || (s != nil && s.Summary["operation"] == "replace")
+	}
 	var size int64
 	for _, e := range live {
-		if !x.Table.IsOwn(e.File.Path) {
-			return fmt.Errorf("%w, since the table has files of another writer", ErrFixed)
+		switch {
+		case e.File.Content == spec.EqualityDeletes, e.File.Format != spec.Parquet:
+			return fmt.Errorf("%w, since the table has equality deletes or other files than Parquet: compact it",
+				ErrFixed)
+		case x.IsForced, x.Table.IsOwn(e.File.Path), e.File.Content != spec.Data:
+		case hasOtherAppends || !isCompacted(&e):
+			return fmt.Errorf("%w unasked, since the table has rows of another writer: stop that first", ErrFixed)
 		}
 		size += e.File.Bytes
 	}
-	if size > widenedBytesMax {
-		return fmt.Errorf("%w, since the table has over %d GiB", ErrFixed, widenedBytesMax>>30)
+	if size > widenedBytesMax && !x.IsForced {
+		return fmt.Errorf("%w unasked, since the table has over %d GiB", ErrFixed, widenedBytesMax>>30)
 	}
 	return nil
 }
@@ -116,11 +160,8 @@ func (x *Widening) copyFile(ctx context.Context, f *spec.DataFile) error {
 	var out bytes.Buffer
 	w := layout.NewWriter(&out)
 	err = x.Table.ReadAll(ctx, f, x.From, func(_ int64, row []any) (err error) {
-		for i := range row {
-			row[i], err = rows.Widen(&x.From.Fields[i], &x.To.Fields[i], row[i])
-			if err != nil {
-				return fmt.Errorf("%w, since an earlier row would not fit: %w", ErrFixed, err)
-			}
+		if err := x.Builder.Widen(x.From, row); err != nil {
+			return fmt.Errorf("%w, since an earlier row would not fit: %w", ErrFixed, err)
 		}
 		if err := w.Write(row); err != nil || w.Buffered() < rowGroupBytes {
 			return err

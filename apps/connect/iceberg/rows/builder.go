@@ -14,6 +14,9 @@ import (
 // ErrNoColumn is for a field with a value that the table has no place for.
 var ErrNoColumn = errors.New("the table has no column for it")
 
+// ErrTwice is for a field that needs a column of its own, as E does beside e.
+var ErrTwice = errors.New("another field of the record has the same column: rename one with ReplaceField")
+
 var errRequired = errors.New("it is null or missing, and its column is required")
 
 // Unchanged stands in a row for a value of its earlier version.
@@ -21,37 +24,77 @@ type Unchanged struct{}
 
 // Builder makes the rows of one schema.
 type Builder struct {
-	rules *Rules
-	root  column
-	row   []any
+	rules   *Rules
+	root    column
+	row     []any
+	changes []Change
+	// isLookup is set while the builder makes a key that is not stored.
+	isLookup bool
 }
 
 type column struct {
 	spec.Field
-	parts []column
-	names nameIndex
+	// path is the column's full name, and field the name of its field in records.
+	path, field string
+	parts       []column
+	names       nameIndex
+	// unit is the chosen unit of numbers for a timestamp, or empty.
+	unit                        string
+	isChosen, isInferred, isKey bool
+	// visits counts the values of a struct. givenAt is the parent's count at the latest field.
+	visits, givenAt int
 }
 
 // NewBuilder returns one for a schema. names can be nil.
 func (r *Rules) NewBuilder(s *spec.Schema, names spec.NameMapping) *Builder {
 	root := spec.Field{Type: spec.Type{Kind: spec.Struct, Fields: s.Fields}}
-	return &Builder{rules: r, root: r.newColumn(root, aliasesOf(names)), row: make([]any, len(s.Fields))}
+	return &Builder{rules: r, root: r.newColumn(root, "", aliasesOf(names)), row: make([]any, len(s.Fields))}
 }
 
-func (r *Rules) newColumn(f spec.Field, further aliases) column {
-	c := column{Field: f}
+func (r *Rules) newColumn(f spec.Field, path string, further aliases) column {
+	chosen, isChosen := r.Types.find(path)
+	isPartitionTime := isTime(f.Type.Kind) &&
+		slices.ContainsFunc(r.Partitions, func(p spec.PartitionField) bool { return p.SourceID == f.ID })
+	c := column{Field: f, path: path, field: FieldName(&f), unit: chosen.unit, isChosen: isChosen,
+		isInferred: r.IsInferred && !isPartitionTime, isKey: slices.Contains(r.Keys, path)}
 	if f.Type.Kind == spec.Struct {
 		c.names = newNameIndex(f.Type.Fields, further, r.IgnoresCase)
 	}
-	for _, part := range f.Type.Fields {
-		c.parts = append(c.parts, r.newColumn(part, further))
+	c.parts = make([]column, len(f.Type.Fields))
+	for i, part := range f.Type.Fields {
+		c.parts[i] = r.newColumn(part, below(path)+f.Type.PartName(i), further)
 	}
 	return c
 }
 
+// below returns the prefix of the full names within a column.
+func below(path string) string {
+	if path == "" {
+		return ""
+	}
+	return path + "."
+}
+
+func (b *Builder) reset(isLookup bool) {
+	clear(b.row)
+	b.changes = b.changes[:0]
+	b.isLookup = isLookup
+	b.root.visits++
+}
+
+// Missing returns the top-level columns for which the latest row had no field.
+func (b *Builder) Missing() (names []string) {
+	for i := range b.root.parts {
+		if c := &b.root.parts[i]; c.givenAt != b.root.visits {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
 // Build returns a row, which is valid until the next call. Any error is that of a bad record.
 func (b *Builder) Build(fields []Field) ([]any, error) {
-	clear(b.row)
+	b.reset(false)
 	for i := range fields {
 		if err := b.set(&b.root, b.row, i, &fields[i]); err != nil {
 			return nil, err
@@ -62,7 +105,7 @@ func (b *Builder) Build(fields []Field) ([]any, error) {
 
 // BuildKey returns a row that has only the columns at the start of some paths.
 func (b *Builder) BuildKey(fields []Field, paths [][]int) ([]any, error) {
-	clear(b.row)
+	b.reset(true)
 	for i := range fields {
 		position, has := b.root.names.find(fields[i].Name)
 		if !has || !slices.ContainsFunc(paths, func(path []int) bool { return path[0] == position }) {
@@ -77,18 +120,22 @@ func (b *Builder) BuildKey(fields []Field, paths [][]int) ([]any, error) {
 
 // set puts a field into the values of a struct. position is a guess that saves a look-up.
 func (b *Builder) set(parent *column, values []any, position int, f *Field) (err error) {
-	has := position < len(values) && parent.parts[position].Name == f.Name
+	has := position < len(values) && parent.parts[position].field == f.Name
 	if !has {
 		position, has = parent.names.find(f.Name)
+		if has && f.Value == nil && f.Schema == nil && !f.IsUnchanged && parent.parts[position].field != f.Name {
+			return nil // the column may belong to a field in another case
+		}
 	}
 	switch {
 	case !has && isEmpty(f.Value):
 	case !has && b.rules.Drop != nil:
 		b.rules.Drop(f.Name)
+		b.changes = append(b.changes, Change{below(parent.path) + f.Name, "the field has no column"})
 	case !has:
 		err = ErrNoColumn
-	case values[position] != nil:
-		err = errors.New("another field of the record has the same column: rename one with ReplaceField")
+	case values[position] != nil, b.rules.IsInferred && parent.parts[position].givenAt == parent.visits:
+		err = ErrTwice
 	case f.IsUnchanged:
 		values[position] = Unchanged{}
 	default:
@@ -96,6 +143,9 @@ func (b *Builder) set(parent *column, values []any, position int, f *Field) (err
 	}
 	if err != nil {
 		return inField(f.Name, err)
+	}
+	if has {
+		parent.parts[position].givenAt = parent.visits
 	}
 	return nil
 }
@@ -128,8 +178,9 @@ func (c *column) checkRequired(values []any) error {
 }
 
 func (b *Builder) value(c *column, d connect.Data) (any, error) {
-	if d.Value == nil && d.Schema != nil && b.rules.UsesDefaults {
+	if d.Value == nil && d.Schema != nil && b.rules.UsesDefaults && d.Schema.Default != nil {
 		d.Value = d.Schema.Default
+		b.changes = append(b.changes, Change{c.path, "null becomes the default"})
 	}
 	switch items, isList := d.Value.([]any); {
 	case d.Value == nil && c.Required:
@@ -143,14 +194,32 @@ func (b *Builder) value(c *column, d connect.Data) (any, error) {
 	case c.Type.Kind == spec.List && isList:
 		return b.listValue(c, items, convert.Items(d.Schema))
 	}
-	value, err := b.rules.fit(&c.Field, d)
+	value, err := b.primitive(c, d)
 	if err != nil {
-		return nil, fmt.Errorf("its column has the type %v, and %w", c.Type, err)
+		return b.substitute(c, d, err)
 	}
 	return value, nil
 }
 
+// substitute handles the ways in which plain JSON writes no value, and refuses any other misfit.
+// PHP writes an empty object as [], Lua an empty list as {}, and forms a missing number as "".
+func (b *Builder) substitute(c *column, d connect.Data, cause error) (any, error) {
+	items, isList := d.Value.([]any)
+	entries, isObject := d.Value.(connect.Map)
+	switch {
+	case d.Schema != nil, b.rules.CoercesValues, len(items)+len(entries) > 0:
+	case isList && c.Type.IsNested():
+		return b.value(c, connect.Data{Value: connect.Map{}})
+	case isObject && c.Type.IsNested():
+		return []any{}, nil
+	case d.Value == "" && !c.Required:
+		return nil, b.accept(c, d, errEmpty)
+	}
+	return nil, b.refusal(c, d, cause)
+}
+
 func (b *Builder) structValue(c *column, d connect.Data) (any, error) {
+	c.visits++
 	values, position := make([]any, len(c.parts)), 0
 	for name, field := range convert.Fields(d) {
 		if err := b.set(c, values, position, &Field{Name: name, Data: field}); err != nil {
@@ -170,16 +239,12 @@ func (b *Builder) listValue(c *column, items []any, s *connect.Schema) (_ any, e
 }
 
 func (b *Builder) mapValue(c *column, d connect.Data) (_ any, err error) {
-	given, isMap := d.Value.(connect.Map)
+	given, _ := d.Value.(connect.Map)
 	entries := make(connect.Map, 0, len(given))
 	keys := map[string]bool{}
 	for name, field := range convert.Fields(d) {
-		key := connect.Data{Value: name}
-		if isMap && d.Schema != nil {
-			key = connect.Data{Schema: d.Schema.Keys, Value: given[len(entries)].Key}
-		}
 		var e connect.Entry
-		e.Key, err = b.value(&c.parts[0], key)
+		e.Key, err = b.value(&c.parts[0], keyAt(d, len(entries), name))
 		if err == nil {
 			e.Value, err = b.value(&c.parts[1], field)
 		}

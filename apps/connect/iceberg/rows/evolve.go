@@ -18,10 +18,19 @@ const (
 // Extend returns a schema with the columns that the fields need. The new ones have the ID 0.
 // isTyped is set if a schema lists the fields, so that a missing one has been removed.
 func (r *Rules) Extend(s *spec.Schema, names spec.NameMapping, fields []Field, isTyped bool) (*spec.Schema, error) {
-	e := evolution{rules: r, identifiers: s.IdentifierFieldIDs, aliases: aliasesOf(names)}
-	s.Walk(func(*spec.Field, string, []int) { e.count++ })
+	e := evolution{rules: r, identifiers: s.IdentifierFieldIDs, aliases: aliasesOf(names), taken: takenNames{}}
+	s.Walk(func(_ *spec.Field, path string, _ []int) {
+		e.count++
+		e.reserve(path)
+	})
+	for i := 0; r.IsInferred && i < len(sparkNames); i++ {
+		e.taken.add(sparkNames[i])
+	}
+	for _, p := range r.Partitions {
+		e.taken.add(p.Name)
+	}
 	next := s.Clone()
-	next.Fields = e.extendStruct(next.Fields, fields, isTyped, 0)
+	next.Fields = e.extendStruct(next.Fields, fields, isTyped, place{})
 	return next, e.err
 }
 
@@ -29,26 +38,40 @@ type evolution struct {
 	rules       *Rules
 	identifiers []int
 	aliases     aliases
+	taken       takenNames
 	count       int
 	err         error
 }
 
-func (e *evolution) extendStruct(columns []spec.Field, fields []Field, isTyped bool, depth int) []spec.Field {
+// place is the position of a column in its schema.
+type place struct {
+	path  string
+	depth int
+}
+
+func (p place) part(name string) place { return place{below(p.path) + name, p.depth + 1} }
+
+func (e *evolution) reserve(path string) {
+	if e.rules.IgnoresCase {
+		e.taken.add(path)
+	}
+}
+
+func (e *evolution) extendStruct(columns []spec.Field, fields []Field, isTyped bool, at place) []spec.Field {
 	known := len(columns)
 	isGiven := make([]bool, known)
 	index := newNameIndex(columns, e.aliases, e.rules.IgnoresCase)
 	for _, f := range fields {
-		if i, has := index.find(f.Name); has {
+		if i, isExact := index.exact[f.Name]; isExact {
 			isGiven[i] = true
-			e.extend(&columns[i], f.Data, depth)
-			continue
 		}
-		// Readers cannot tell such columns apart, so the record is left to be refused.
-		isTwin := func(c spec.Field) bool { return e.rules.IsSameName(f.Name, c.Name) }
-		if f.Name == "" || e.err != nil || slices.ContainsFunc(columns[known:], isTwin) {
-			continue
-		}
-		if column, ok := e.newField(f.Name, f.Data, depth); ok {
+	}
+	for _, f := range fields {
+		_, isExact := index.exact[f.Name]
+		if i, has := index.find(f.Name); isExact || (has && !isGiven[i]) {
+			isGiven[i] = true
+			e.extend(&columns[i], f.Data, at.part(columns[i].Name))
+		} else if column, ok := e.newField(e.taken.newColumn(below(at.path), f.Name), f.Data, at); ok {
 			column.Required = column.Required && known == 0 // earlier rows lack it
 			columns = append(columns, column)
 		}
@@ -67,52 +90,100 @@ func (e *evolution) makeOptional(column *spec.Field) {
 
 // newField returns false for a value that shows no type yet, such as an empty list. Parquet has no
 // empty structs either.
-func (e *evolution) newField(name string, d connect.Data, depth int) (spec.Field, bool) {
-	f := spec.Field{Name: name, Type: e.rules.outerType(d)}
+func (e *evolution) newField(f spec.Field, d connect.Data, parent place) (spec.Field, bool) {
+	at := parent.part(f.Name)
+	f.Type = e.newType(d, at)
 	if f.Type.Kind == spec.Unknown || e.err != nil {
 		return f, false
 	}
-	if e.count >= fieldsMax || depth > depthMax {
-		e.err = fmt.Errorf("the table would have more than %d fields or %d levels: create it with a map or a string column",
-			fieldsMax, depthMax)
+	if e.count >= fieldsMax || parent.depth > depthMax {
+		e.err = fmt.Errorf("the table would have more than %d fields or %d levels at %.200q: "+
+			"choose a map or a string column in %s", fieldsMax, depthMax, at.path, e.rules.TypesSetting)
 		return f, false
 	}
 	e.count++
 	f.Required = d.Schema != nil && !e.rules.ForcesOptional
-	e.extend(&f, d, depth)
+	e.extend(&f, d, at)
 	if f.Type.IsNested() && len(f.Type.Fields) == 0 {
 		e.count--
 		return f, false
 	}
+	e.reserve(at.path)
 	return f, true
 }
 
-func (e *evolution) extend(column *spec.Field, d connect.Data, depth int) {
+func (e *evolution) newType(d connect.Data, at place) spec.Type {
+	t := e.rules.outerType(d)
+	chosen, isChosen := e.rules.Types.find(at.path)
+	_, hasValueType := e.rules.Types.find(at.part("value").path)
+	entries, _ := d.Value.(connect.Map)
+	switch {
+	case isChosen && chosen.Kind == spec.Map && !hasValueType:
+		return chosen.Type
+	case isChosen:
+		return e.rules.Types.complete(at.path, t)
+	case d.Schema == nil && t.IsNested() && at.depth > depthMax:
+		return stringType()
+	case !e.rules.IsInferred:
+	case t.Kind == spec.Time: // Spark cannot open a table with that type
+		return stringType()
+	case len(entries) > structFieldsMax:
+		return spec.Type{Kind: spec.Map}
+	}
+	return t
+}
+
+// extendItems extends the last part of a list or a map. It returns nil while no item shows a type.
+func (e *evolution) extendItems(last []spec.Field, name string, d connect.Data, at place) []spec.Field {
+	for _, item := range itemsOf(d) {
+		if len(last) > 0 {
+			e.extend(&last[0], item, at.part(name))
+		} else if part, ok := e.newField(spec.Field{Name: name}, item, at); ok {
+			last = []spec.Field{part}
+		}
+	}
+	return last
+}
+
+func (e *evolution) extendObject(column *spec.Field, d connect.Data, isTyped bool, at place) {
+	t, fields, known := &column.Type, fieldsOf(d), len(column.Type.Fields)
+	t.Fields = e.extendStruct(t.Fields, fields, isTyped, at)
+	if d.Schema != nil || len(t.Fields) == known || !e.rules.mayReplace(column.ID) ||
+		!isMapLike(t.Fields, len(fields)) {
+		return
+	}
+	*t = mapType(stringType(), commonType(t.Fields))
+	if column.ID != 0 {
+		e.err = &NarrowError{error: fmt.Errorf("the object %.200q has too many keys for a struct", at.path),
+			Column: column.ID, To: *t, IsAutomatic: true}
+	}
+}
+
+func (e *evolution) extend(column *spec.Field, d connect.Data, at place) {
 	if d.Schema != nil && d.Schema.Optional {
 		e.makeOptional(column)
 	}
 	t, wanted := &column.Type, e.rules.outerType(d)
-	switch {
-	case t.Kind == spec.Struct && (wanted.Kind == spec.Struct || wanted.Kind == spec.Map):
-		t.Fields = e.extendStruct(t.Fields, fieldsOf(d), d.Schema != nil && wanted.Kind == spec.Struct, depth+1)
+	_, isChosen := e.rules.Types.find(at.path)
+	switch isObject := wanted.Kind == spec.Struct || wanted.Kind == spec.Map; {
+	case e.err != nil:
+	case t.Kind == spec.Struct && isObject:
+		e.extendObject(column, d, d.Schema != nil && wanted.Kind == spec.Struct, at)
 	case t.Kind == spec.List && wanted.Kind == spec.List:
-		for _, item := range itemsOf(d) {
-			if len(t.Fields) > 0 {
-				e.extend(&t.Fields[0], item, depth+1)
-			} else if element, ok := e.newField("element", item, depth+1); ok {
-				t.Fields = []spec.Field{element}
-			}
+		t.Fields = e.extendItems(t.Fields, "element", d, at)
+	case t.Kind == spec.Map && isObject && len(t.Fields) == 0:
+		keys := connect.Data{Value: ""}
+		if wanted.Kind == spec.Map {
+			keys = connect.Data{Schema: d.Schema.Keys}
 		}
-	case t.Kind == spec.Map && len(t.Fields) == 0:
-		key, hasKey := e.newField("key", connect.Data{Schema: d.Schema.Keys}, depth+1)
+		key, hasKey := e.newField(spec.Field{Name: "key"}, keys, at)
 		key.Required = true
-		if value, ok := e.newField("value", connect.Data{Schema: d.Schema.Items}, depth+1); ok && hasKey {
-			t.Fields = []spec.Field{key, value}
+		if value := e.extendItems(nil, "value", d, at); value != nil && hasKey {
+			t.Fields = []spec.Field{key, value[0]}
 		}
-	case t.Kind == spec.Map:
-		for _, item := range itemsOf(d) {
-			e.extend(&t.Fields[1], item, depth+1)
-		}
+	case t.Kind == spec.Map && isObject:
+		e.extendItems(t.Fields[1:], "value", d, at)
+	case isChosen:
 	case column.ID == 0:
 		widenNew(t, wanted.Kind)
 	case t.Kind == spec.Int && wanted.Kind == spec.Long:
@@ -132,35 +203,6 @@ func widenNew(t *spec.Type, kind spec.Kind) {
 		t.Kind = spec.Double
 	default:
 		*t = spec.Type{Kind: spec.String}
-	}
-}
-
-// Foresee makes new columns of whole numbers doubles, if a later value has fractions for them. JSON
-// writes 10.0 as 10, and widening a long later copies the table.
-func (r *Rules) Foresee(columns []spec.Field, later connect.Data) {
-	for i := range columns {
-		c := &columns[i]
-		if !c.Type.IsNested() && (c.ID != 0 || c.Type.Kind != spec.Long) {
-			continue
-		}
-		for name, value := range convert.Fields(later) {
-			if r.IsSameName(name, c.Name) {
-				r.foreseeValue(c, value)
-			}
-		}
-	}
-}
-
-func (r *Rules) foreseeValue(column *spec.Field, d connect.Data) {
-	switch t := &column.Type; {
-	case t.Kind == spec.Struct:
-		r.Foresee(t.Fields, d)
-	case t.Kind == spec.List:
-		for _, item := range itemsOf(d) {
-			r.foreseeValue(&t.Fields[0], item)
-		}
-	case column.ID == 0 && t.Kind == spec.Long && inferredKind(d.Value) == spec.Double:
-		t.Kind = spec.Double
 	}
 }
 

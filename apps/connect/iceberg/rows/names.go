@@ -2,6 +2,7 @@ package rows
 
 import (
 	"maps"
+	"strconv"
 	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
@@ -32,8 +33,9 @@ func newNameIndex(columns []spec.Field, further aliases, ignoresCase bool) nameI
 		}
 	}
 	for i, column := range columns {
-		x.exact[column.Name] = i
-		if ignoresCase {
+		name := FieldName(&column)
+		x.exact[name] = i
+		if ignoresCase && name == column.Name {
 			x.folded[strings.ToLower(column.Name)] = i
 		}
 	}
@@ -46,4 +48,37 @@ func (x nameIndex) find(name string) (position int, has bool) {
 		position, has = x.folded[strings.ToLower(name)]
 	}
 	return position, has
+}
+
+// fieldComment begins the comment of a column that could not get its field's name. The quoted name
+// follows. This is a stored format.
+const fieldComment = "troupe.field="
+
+// sparkNames are Spark's metadata columns. It cannot select a table's column with such a name.
+var sparkNames = [...]string{"_file", "_pos", "_deleted", "_spec_id", "_partition", "_row_id",
+	"_last_updated_sequence_number"}
+
+// FieldName returns the name that a column's field has in records.
+func FieldName(column *spec.Field) string {
+	if quoted, has := strings.CutPrefix(column.Doc, fieldComment); has {
+		if name, err := strconv.Unquote(quoted); err == nil {
+			return name
+		}
+	}
+	return column.Name
+}
+
+// takenNames has full names in lower case, since readers ignore the case.
+type takenNames map[string]bool
+
+func (t takenNames) add(path string) { t[strings.ToLower(path)] = true }
+
+// newColumn appends underscores to a field's name until the name is free.
+func (t takenNames) newColumn(prefix, field string) spec.Field {
+	column := spec.Field{Name: field}
+	for column.Name == "" || t[strings.ToLower(prefix+column.Name)] {
+		column.Name += "_"
+		column.Doc = fieldComment + strconv.Quote(field)
+	}
+	return column
 }

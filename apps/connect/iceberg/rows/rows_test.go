@@ -24,11 +24,13 @@ func TestValuesFitTheirColumnsOrAreRefused(t *testing.T) {
 		{"decimal(3, 1)", "100", "decimal(3, 1)"}, {"string", `{"a":[1]}`, `[{"a":[1]}]`},
 		{"binary", `"AQ=="`, "[[1]]"},
 		{"uuid", `"12"`, "uuid"}, {"date", "-1", "[-1]"}, {"date", `"+10000-01-01"`, "[2932897]"},
-		{"date", `"-0001-12-31"`, "[-719529]"}, {"date", `"2023-02-29"`, "ISO 8601"}, {"date", `""`, "ISO 8601"},
+		{"date", `"-0001-12-31"`, "[-719529]"}, {"date", `"2023-02-29"`, "ISO 8601"}, {"date", `" "`, "ISO 8601"},
+		{"date", `""`, "[<nil>]"},
 		{"time", `"00:01"`, "[60000000]"}, {"time", "86400000", "time of day"},
-		{"timestamp", `"1970-01-01 00:00:01+01:00"`, "[1000000]"},
+		{"timestamp", `"1970-01-01 00:00:01+01:00"`, "loses its offset"},
+		{"timestamp", `"1970-01-01 00:00:01Z"`, "[1000000]"}, {"timestamp", "172800000", "[172800000000]"},
 		{"timestamptz", `"1970-01-01T01:00:01+0100"`, "[1000000]"},
-		{"timestamptz", "1700000000000000000", "range"},
+		{"timestamptz", "1700000000000000000", "nanos"},
 		{"long", `"01234"`, "leading zeros"}, {"long", `"0"`, "[0]"}, {"long", `"0.0"`, "[0]"},
 	} {
 		row, err := (&Rules{}).NewBuilder(icetest.Schema(icetest.Column("v", c[0])), nil).
@@ -42,7 +44,7 @@ func TestValuesFitTheirColumnsOrAreRefused(t *testing.T) {
 func TestPartitionTimesMustBeMilliseconds(t *testing.T) {
 	for at, fits := range map[string]bool{"1767323045": false, "1767323045000": true, "1767323045000000": false,
 		"0": true, `"2026-01-02"`: true} {
-		if err := MarkTimes(plainFields(`{"at":`+at+"}"), "day(at)"); (err == nil) != fits {
+		if err := new(Rules).ChooseTimes(plainFields(`{"at":`+at+"}"), "day(at)"); (err == nil) != fits {
 			t.Errorf("%s gives the error %v", at, err)
 		}
 	}
@@ -50,7 +52,7 @@ func TestPartitionTimesMustBeMilliseconds(t *testing.T) {
 
 func TestHalvesAreRoundedAwayFromZero(t *testing.T) {
 	for number, want := range map[string]int64{"0.15": 2, "-0.15": -2, "0.149": 1, "-0.05": -1} {
-		if got := icetest.Must(toUnscaled(connect.Data{Value: number}, 1, true)); got.Int64() != want {
+		if got, err := toUnscaled(connect.Data{Value: number}, 1); err != errFraction || got.Int64() != want {
 			t.Errorf("%s gives %v tenths", number, got)
 		}
 	}
@@ -83,6 +85,22 @@ func TestRecordsCannotAddEndlessColumns(t *testing.T) {
 	for _, fields := range [][]Field{fieldsOf(connect.Data{Schema: tree}), wide} {
 		if _, err := (&Rules{}).Extend(&spec.Schema{}, nil, fields, true); err == nil {
 			t.Errorf("%d fields are accepted", len(fields))
+		}
+	}
+}
+
+func TestAnObjectWithVeryManyKeysBecomesAMap(t *testing.T) {
+	for keys, want := range map[int]spec.Kind{structFieldsMax: spec.Struct, structFieldsMax + 1: spec.Map,
+		2 * fieldsMax: spec.Map} {
+		var object connect.Map
+		for n := range keys {
+			object = append(object, connect.Entry{Key: fmt.Sprint(n), Value: []any{true, "a"}[n%2]})
+		}
+		rules := &Rules{IsInferred: true, Evolves: true}
+		fields := []Field{{Name: "v", Data: connect.Data{Value: object}}}
+		schema := icetest.Must(rules.Extend(&spec.Schema{}, nil, fields, false))
+		if _, err := rules.NewBuilder(schema, nil).Build(fields); err != nil || schema.Fields[0].Type.Kind != want {
+			t.Errorf("%d keys give a %v and the error %v", keys, schema.Fields[0].Type, err)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package rows
 
 import (
 	"errors"
+	"maps"
 	"math"
 	"strconv"
 	"strings"
@@ -24,7 +25,7 @@ const (
 var (
 	errNoTime    = errors.New("it is neither a number nor a time of ISO 8601")
 	errTimeOfDay = errors.New("it is no time of day")
-	errUnit      = errors.New("it does not look like milliseconds: use TimestampConverter with unix.precision")
+	errUnit      = errors.New("the number does not look like milliseconds")
 )
 
 func logicalName(s *connect.Schema) string {
@@ -46,13 +47,16 @@ func floorDivide(n, by int64) int64 {
 func numberMicros(n int64, s *connect.Schema, usual int64) (int64, error) {
 	switch name := logicalName(s); {
 	case n >= infinity:
-		return latestMicros, nil
+		return latestMicros, errInfinity
 	case n <= negativeInfinity:
-		return earliestMicros, nil
+		return earliestMicros, errInfinity
 	case strings.HasPrefix(name, debeziumTime+"Micro"):
 		return n, nil
 	case strings.HasPrefix(name, debeziumTime+"Nano"):
-		return floorDivide(n, 1000), nil
+		if n%1000 != 0 {
+			return floorDivide(n, 1000), errNanos
+		}
+		return n / 1000, nil
 	case name == connect.DateName, name == debeziumTime+"Date":
 		return dayMicros(n)
 	case name == connect.TimestampName, name == debeziumTime+"Timestamp":
@@ -66,9 +70,9 @@ func dayMicros(days int64) (int64, error) {
 	const infiniteDays, negativeInfiniteDays = -2147472692, -2147472691
 	switch days {
 	case infiniteDays, math.MaxInt32:
-		return latestMicros, nil
+		return latestMicros, errInfinity
 	case negativeInfiniteDays, math.MinInt32:
-		return earliestMicros, nil
+		return earliestMicros, errInfinity
 	}
 	return multiply(days, microsPerDay)
 }
@@ -92,13 +96,16 @@ func toMicros(d connect.Data, usual int64, isInstant bool) (int64, error) {
 	}
 	switch text {
 	case "infinity":
-		return latestMicros, nil
+		return latestMicros, errInfinity
 	case "-infinity":
-		return earliestMicros, nil
+		return earliestMicros, errInfinity
 	}
 	t, err := parseTime(text)
-	if _, offset := t.Zone(); !isInstant {
-		t = t.Add(time.Duration(offset) * time.Second)
+	if _, offset := t.Zone(); !isInstant && offset != 0 {
+		return t.Add(time.Duration(offset) * time.Second).UnixMicro(), errZone
+	}
+	if t.Nanosecond()%1000 != 0 {
+		err = errNanos
 	}
 	return t.UnixMicro(), err
 }
@@ -127,6 +134,13 @@ func parseTime(text string) (time.Time, error) {
 
 func toDate(d connect.Data) (int32, error) {
 	micros, err := toMicros(d, microsPerDay, false)
+	switch _, isLoss := err.(*loss); {
+	case err == errInfinity, err != nil && !isLoss:
+	case err == errNanos || micros%microsPerDay != 0:
+		err = errClock
+	default: // the offset of a midnight does not change its date
+		err = nil
+	}
 	return int32(floorDivide(micros, microsPerDay)), err
 }
 
@@ -137,33 +151,69 @@ func toTimeOfDay(d connect.Data) (int64, error) {
 		return 0, errTimeOfDay
 	}
 	micros, err := toMicros(d, 1000, false)
-	if err != nil || micros < 0 || micros >= microsPerDay {
+	if _, isLoss := err.(*loss); (err != nil && !isLoss) || micros < 0 || micros >= microsPerDay {
 		return 0, errTimeOfDay
 	}
-	return micros, nil
+	return micros, err
 }
 
-// MarkTimes makes timestamps of the texts and numbers that a new table is partitioned by, as in
-// day(ts). Plain JSON has no other way to declare one.
-func MarkTimes(fields []Field, partitioning string) error {
+// toTimestamp takes a number without a unit for milliseconds, unless it looks like another unit.
+func toTimestamp(d connect.Data, unit string, isInstant bool) (int64, error) {
+	_, isText := d.Value.(string)
+	if new(Rules).timeKind(d.Schema) != spec.Unknown || (isText && unit == "") {
+		return toMicros(d, 1000, isInstant)
+	}
+	if unit != "" {
+		switch micros, err := toUnscaled(d, unitDigits[unit]); {
+		case micros == nil:
+			return toMicros(d, 1000, isInstant)
+		case !micros.IsInt64() || micros.Int64() > latestMicros+microsPerDay:
+			return 0, errRange
+		case err != nil:
+			return micros.Int64(), errNanos
+		default:
+			return micros.Int64(), nil
+		}
+	}
+	micros, err := toMicros(d, 1000, isInstant)
+	switch {
+	case micros > latestMicros+microsPerDay, err == errRange, err == errNoTime && numberText(d) != "":
+		return 0, errUnit
+	case looksLikeSeconds(micros / 1000):
+		return micros, errSeconds
+	}
+	return micros, err
+}
+
+// looksLikeSeconds is true for the seconds of the years 1973 to 2286. As milliseconds they are in
+// early 1970, where only the midnights of birthdays are likely.
+func looksLikeSeconds(n int64) bool {
+	const zoneStepMillis = 30 * 60 * 1000
+	return n >= 1e8 && n < 1e10 && n%zoneStepMillis != 0
+}
+
+// ChooseTimes makes timestamps of the texts and numbers that a new table is partitioned by, as in
+// day(ts).
+func (r *Rules) ChooseTimes(fields []Field, partitioning string) error {
 	terms := "," + strings.NewReplacer(" ", "", "s(", "(").Replace(partitioning)
-	for i, f := range fields {
-		if kind := (&Rules{KeepsPhysicalTypes: true}).outerType(f.Data).Kind; kind != spec.String && kind != spec.Long {
+	types, instant := Types{}, spec.Type{Kind: spec.TimestampTZ}
+	for _, f := range fields {
+		kind := r.outerType(f.Data).Kind
+		_, isChosen := r.Types.find(f.Name)
+		if isChosen || logicalName(f.Schema) != "" || (kind != spec.String && !isNumber(kind)) {
 			continue
 		}
 		for _, unit := range []string{"year", "month", "day", "hour"} {
-			if logicalName(f.Schema) == "" && strings.Contains(terms, ","+unit+"("+f.Name+")") {
-				if n, _ := convert.Int64(f.Value); hasOtherUnit(n) {
-					return inField(f.Name, errUnit)
-				}
-				fields[i].Schema = &connect.Schema{Type: connect.TypeInt64, Name: connect.TimestampName, Optional: true}
+			if !strings.Contains(terms, ","+unit+"("+f.Name+")") {
+				continue
 			}
+			if n, _ := convert.Int64(f.Value); (n >= 1e8 && n < 1e10) || n > latestMicros/1000 {
+				return inField(f.Name, r.adviseUnit(errUnit, f.Name, instant))
+			}
+			types[strings.ToLower(f.Name)] = choice{Type: instant}
 		}
 	}
+	maps.Copy(types, r.Types)
+	r.Types = types
 	return nil
-}
-
-// hasOtherUnit reports whether a number is a recent time in seconds, or in microseconds or less.
-func hasOtherUnit(n int64) bool {
-	return (n >= 1e8 && n < 1e10) || n > latestMicros/1000
 }

@@ -20,7 +20,7 @@ type Field struct {
 	IsUnchanged bool
 }
 
-// Rules are the choices of a sink.
+// Rules are the choices of a sink for a table.
 type Rules struct {
 	// ForcesOptional makes new columns optional, whatever their schemas allow.
 	ForcesOptional bool
@@ -29,7 +29,21 @@ type Rules struct {
 	UsesDefaults bool
 	// KeepsPhysicalTypes gives Debezium's logical types the columns of their numbers and texts.
 	KeepsPhysicalTypes bool
-	RoundsDecimals     bool
+	// CoercesValues takes every loss in a conversion, and changes no column to prevent it.
+	CoercesValues bool
+	Evolves       bool
+	// IsInferred is set if the sink has chosen the table's types, and so may choose others.
+	IsInferred bool
+	// MixesTypes makes a string column of a column that gets plain JSON of another type.
+	MixesTypes bool
+	Types      Types
+	// TypesSetting is the setting for Types, which errors advise.
+	TypesSetting string
+	// Keys has the full names of the columns by which rows are replaced.
+	Keys       []string
+	Partitions []spec.PartitionField
+	// Fixed has the reasons for which columns cannot be replaced, by their IDs.
+	Fixed map[int]error
 	// Drop, unless it is nil, gets the name of each field without a column. That is no error then.
 	Drop func(name string)
 }
@@ -61,6 +75,16 @@ var physicalKinds = [...]spec.Kind{connect.TypeInt8: spec.Int, connect.TypeInt16
 	connect.TypeInt64: spec.Long, connect.TypeFloat32: spec.Float, connect.TypeFloat64: spec.Double,
 	connect.TypeBoolean: spec.Boolean, connect.TypeString: spec.String, connect.TypeBytes: spec.Binary,
 	connect.TypeArray: spec.List, connect.TypeMap: spec.Map, connect.TypeStruct: spec.Struct}
+
+// timeKind returns Unknown unless a schema, which can be nil, has a logical date or time.
+func (r *Rules) timeKind(s *connect.Schema) spec.Kind {
+	if logicalName(s) != "" {
+		if kind := r.logicalKind(s); isTime(kind) {
+			return kind
+		}
+	}
+	return spec.Unknown
+}
 
 func (r *Rules) logicalKind(s *connect.Schema) spec.Kind {
 	switch {

@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
-	"math"
 	"math/big"
 	"strconv"
 	"strings"
@@ -16,22 +15,9 @@ import (
 
 // No error quotes a value, which can be personal data.
 var (
-	errType     = errors.New("the value has another")
-	errRange    = errors.New("the value is out of its range")
-	errFraction = errors.New("the value has more decimal places: create the table with a double or a decimal that fits")
+	errType  = errors.New("the value has another")
+	errRange = errors.New("the value is out of its range")
 )
-
-// primitive converts a value that is not null. One that has its type is not allocated again.
-func (r *Rules) primitive(t *spec.Type, d connect.Data) (value any, err error) {
-	value = d.Value
-	if !hasKind(value, t.Kind) {
-		value, err = r.converted(t, d)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return value, t.Check(value)
-}
 
 func hasKind(value any, kind spec.Kind) bool {
 	switch value.(type) {
@@ -51,8 +37,9 @@ func hasKind(value any, kind spec.Kind) bool {
 	return false
 }
 
-func (r *Rules) converted(t *spec.Type, d connect.Data) (any, error) {
-	switch t.Kind {
+// converted also returns a value together with a [loss].
+func (b *Builder) converted(c *column, d connect.Data) (any, error) {
+	switch t := &c.Type; t.Kind {
 	case spec.Boolean:
 		return toBoolean(d)
 	case spec.Int:
@@ -72,32 +59,27 @@ func (r *Rules) converted(t *spec.Type, d connect.Data) (any, error) {
 		if unscaled, scale, ok := convert.Decimal(d); ok && scale == t.Scale && len(unscaled) > 0 {
 			return spec.TrimDecimal(unscaled), nil
 		}
-		n, err := toUnscaled(d, t.Scale, r.RoundsDecimals)
-		if err != nil {
+		n, err := toUnscaled(d, t.Scale)
+		if n == nil {
 			return nil, err
 		}
-		return convert.DecimalBytes(n), nil
+		return convert.DecimalBytes(n), err
 	case spec.Date:
 		return toDate(d)
 	case spec.Time:
 		return toTimeOfDay(d)
 	case spec.Timestamp, spec.TimestampTZ:
-		return toTimestamp(d, t.Kind == spec.TimestampTZ)
+		return toTimestamp(d, c.unit, t.Kind == spec.TimestampTZ)
 	case spec.String:
+		// The earlier rows of a key are found only by the form that they were written in.
+		if b.rules.KeepsPhysicalTypes || (c.isKey && !b.rules.IsInferred) {
+			return physicalText(d)
+		}
 		return toText(d)
 	case spec.UUID, spec.Binary, spec.Fixed:
 		return toBytes(d, t.Kind)
 	}
 	return nil, errType
-}
-
-// toTimestamp refuses a number without a unit that is past the year 9999 in every zone.
-func toTimestamp(d connect.Data, isInstant bool) (int64, error) {
-	micros, err := toMicros(d, 1000, isInstant)
-	if _, isText := d.Value.(string); !isText && logicalName(d.Schema) == "" && micros > latestMicros+microsPerDay {
-		return 0, errors.New("the number is too large for milliseconds: use TimestampConverter with unix.precision")
-	}
-	return micros, err
 }
 
 func toBoolean(d connect.Data) (bool, error) {
@@ -133,8 +115,10 @@ func toLong(d connect.Data) (int64, error) {
 	if n, ok := convert.Int64(d.Value); ok {
 		return n, nil
 	}
-	n, err := toUnscaled(d, 0, false)
+	n, err := toUnscaled(d, 0)
 	switch {
+	case err == errFraction:
+		return 0, errors.New("the number has decimal places")
 	case err != nil:
 		return 0, err
 	case !n.IsInt64():
@@ -143,25 +127,8 @@ func toLong(d connect.Data) (int64, error) {
 	return n.Int64(), nil
 }
 
-func toFloat(d connect.Data, bits int) (float64, error) {
-	switch v := d.Value.(type) {
-	case float32:
-		return float64(v), nil
-	case int64:
-		return float64(v), nil
-	}
-	f, err := strconv.ParseFloat(numberText(d), bits)
-	switch {
-	case err == nil:
-		return f, nil
-	case math.IsInf(f, 0):
-		return 0, errRange
-	}
-	return 0, errType
-}
-
 // toUnscaled returns a number times ten to the power of scale. Halves are rounded away from zero.
-func toUnscaled(d connect.Data, scale int, rounds bool) (*big.Int, error) {
+func toUnscaled(d connect.Data, scale int) (*big.Int, error) {
 	const shiftMax = 1000
 	unscaled, own, err := convert.ParseVariableDecimal(numberText(d))
 	shift := max(own-scale, scale-own)
@@ -176,25 +143,13 @@ func toUnscaled(d connect.Data, scale int, rounds bool) (*big.Int, error) {
 		return n.Mul(n, power), nil
 	}
 	n, rest := n.QuoRem(n, power, new(big.Int))
-	if rest.Sign() != 0 && !rounds {
-		return nil, errFraction
+	if rest.Sign() == 0 {
+		return n, nil
 	}
 	if rest.Lsh(rest, 1).CmpAbs(power) >= 0 {
 		n.Add(n, big.NewInt(int64(rest.Sign())))
 	}
-	return n, nil
-}
-
-// toText returns JSON for a nested value, and Base64 for bytes.
-func toText(d connect.Data) (string, error) {
-	if unscaled, scale, ok := convert.Decimal(d); ok {
-		return convert.DecimalText(unscaled, scale), nil
-	}
-	if b, isBytes := d.Value.([]byte); isBytes {
-		return base64.StdEncoding.EncodeToString(b), nil
-	}
-	encoded, err := convert.AppendJSON(nil, d)
-	return strings.Trim(string(encoded), `"`), err
+	return n, errFraction
 }
 
 func toBytes(d connect.Data, kind spec.Kind) (b []byte, err error) {

@@ -1,0 +1,148 @@
+package rows
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/apps/connect/convert"
+	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// loss is the error of a conversion whose result is valid, but differs from the record's value.
+type loss struct {
+	cause      string
+	acceptedBy acceptance
+}
+
+func (l *loss) Error() string { return l.cause }
+
+// acceptance names the columns that take a changed value. Each level includes the later levels.
+type acceptance uint8
+
+const (
+	// everyColumn takes a substitute for a value that Iceberg lacks.
+	everyColumn acceptance = iota
+	// givenColumn has a type that the user may have chosen, by creating the table.
+	givenColumn
+	// chosenColumn has its type in the settings.
+	chosenColumn
+	// coercingColumn is written with [Rules.CoercesValues].
+	coercingColumn
+)
+
+var (
+	errInfinity  = &loss{"an infinite time becomes the year 1 or 9999", everyColumn}
+	errEmpty     = &loss{"an empty text becomes null", everyColumn}
+	errSurrogate = &loss{"half of a surrogate pair becomes its escape", everyColumn}
+	errLastDigit = &loss{"the last digit of a double changes", everyColumn}
+	errForm      = &loss{"the value gets another form", givenColumn}
+	errNanos     = &loss{"the time loses its nanoseconds", givenColumn}
+	errDigits    = &loss{"the number loses digits", chosenColumn}
+	errZeros     = &loss{"the text loses its leading zeros or plus sign", chosenColumn}
+	errFraction  = &loss{"the number loses decimal places", coercingColumn}
+	errClock     = &loss{"the value loses its time of day", coercingColumn}
+	errZone      = &loss{"the time loses its offset", coercingColumn}
+	errSeconds   = &loss{"the number looks like seconds, but counts as milliseconds", coercingColumn}
+	errMeaning   = &loss{"the value loses its logical type", coercingColumn}
+)
+
+// Change describes a value that a row does not have exactly.
+type Change struct{ Column, Cause string }
+
+// Changes returns the inexact values of the latest row.
+func (b *Builder) Changes() []Change { return b.changes }
+
+func (b *Builder) acceptance(c *column, d connect.Data) acceptance {
+	switch {
+	case b.rules.CoercesValues:
+		return coercingColumn
+	case c.isChosen:
+		return chosenColumn
+	case b.isLookup || !c.followsValue(d):
+		return givenColumn
+	}
+	return everyColumn
+}
+
+// accept notes a loss that the column takes, and returns any other error.
+func (b *Builder) accept(c *column, d connect.Data, err error) error {
+	l, isLoss := err.(*loss)
+	if !isLoss || l.acceptedBy > b.acceptance(c, d) {
+		return err
+	}
+	if l != errForm || !c.isChosen {
+		b.changes = append(b.changes, Change{c.path, l.cause})
+	}
+	return nil
+}
+
+// primitive converts a value that is not null. A value of the column's type is not allocated again.
+func (b *Builder) primitive(c *column, d connect.Data) (any, error) {
+	kind := c.Type.Kind
+	if hasKind(d.Value, kind) && b.rules.timeKind(d.Schema) == spec.Unknown && c.Type.Check(d.Value) == nil {
+		return d.Value, nil
+	}
+	value, err := b.converted(c, d)
+	if err := b.accept(c, d, err); err != nil {
+		return nil, err
+	}
+	if err := c.Type.Check(value); err != nil || kind == spec.String {
+		return value, err
+	}
+	return value, b.accept(c, d, b.compareForms(c, d, value))
+}
+
+// compareForms returns the loss of a value that has been converted to another sort of type.
+func (b *Builder) compareForms(c *column, d connect.Data, value any) error {
+	from, to := b.rules.timeKind(d.Schema), c.Type.Kind
+	text, isText := d.Value.(string)
+	_, _, isDecimal := convert.Decimal(d)
+	switch {
+	case from == to, to == spec.UUID && logicalName(d.Schema) == "uuid":
+	case from != spec.Unknown && isInteger(to):
+		return errForm
+	case from != spec.Unknown && !(hasDate(from) && hasDate(to)), isDecimal && isBytes(to):
+		return errMeaning
+	case from != spec.Unknown:
+		if from == spec.TimestampTZ && b.acceptance(c, d) == everyColumn && b.rules.mayReplace(c.ID) {
+			return errZone
+		}
+	case isTime(to), isText && isBytes(to):
+		// JSON has no other way to write these types.
+		if b.acceptance(c, d) == everyColumn {
+			return errForm
+		}
+	case isText && isCode(text):
+		return errZeros
+	case isText:
+		if written, err := toText(storedData(&c.Type, value)); written != text {
+			return cmp.Or(err, error(errForm))
+		}
+	case to == spec.Boolean:
+		return errForm
+	}
+	return nil
+}
+
+// isCode reports whether a text is like the postal code 01234 or the phone number +4930123.
+func isCode(text string) bool {
+	return len(text) > 1 && (text[0] == '0' || text[0] == '+') && !strings.ContainsAny(text, ".eEI")
+}
+
+func isInteger(kind spec.Kind) bool { return kind == spec.Int || kind == spec.Long }
+
+func isNumber(kind spec.Kind) bool {
+	return isInteger(kind) || kind == spec.Float || kind == spec.Double || kind == spec.Decimal
+}
+
+func hasDate(kind spec.Kind) bool {
+	return kind == spec.Date || kind == spec.Timestamp || kind == spec.TimestampTZ
+}
+
+func isTime(kind spec.Kind) bool { return kind == spec.Time || hasDate(kind) }
+
+func isBytes(kind spec.Kind) bool {
+	return slices.Contains([]spec.Kind{spec.Binary, spec.Fixed, spec.UUID}, kind)
+}
