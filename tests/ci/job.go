@@ -21,6 +21,8 @@ const (
 	chosen role = iota
 	// fixed jobs are in every gate.
 	fixed
+	// ungated jobs run only with all others or by name, since their setups take too long for a gate.
+	ungated
 	// setup jobs install or compile something. They run before the jobs that need them.
 	setup
 )

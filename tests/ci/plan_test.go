@@ -94,9 +94,18 @@ func TestTheLastChangeGetsItsJobs(t *testing.T) {
 
 func TestEveryJobGetsItsTurn(t *testing.T) {
 	jobs := realJobs(t)
-	waiting := slices.Clone(jobs)
+	var outside []*job
+	for _, j := range jobs {
+		if j.role == ungated {
+			outside = withSetups(outside, j)
+		}
+	}
+	waiting := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return slices.Contains(outside, j) })
 	for day := range 1000 {
 		plan := planGate(jobs, nil, fmt.Sprint(day))
+		if names := namesOf(plan); slices.Contains(names, "spark-sql") || slices.Contains(names, "nessie") {
+			t.Fatalf("a gate installs Spark or Nessie: %v", names)
+		}
 		waiting = slices.DeleteFunc(waiting, func(j *job) bool { return slices.Contains(plan, j) })
 	}
 	if len(waiting) > 0 {

@@ -39,7 +39,7 @@ func (p printer) printPlan(plan, leftOut []*job) error {
 	}
 	fmt.Fprintln(p.out, " elapsed     CPU  job")
 	for _, j := range plan {
-		note := map[role]string{fixed: " (always)", setup: " (setup)"}[j.role]
+		note := map[role]string{fixed: " (always)", ungated: " (in no gate)", setup: " (setup)"}[j.role]
 		fmt.Fprintf(p.out, "%v  %s%s\n", j.usual, j.name, note)
 	}
 	p.printList("Left out", leftOut)

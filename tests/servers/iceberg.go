@@ -52,9 +52,8 @@ func StartIceberg(t *testing.T, s3 *S3) *Iceberg {
 	properties, err := json.Marshal(i.properties())
 	must(t, err)
 	_, port, _ := strings.Cut(i.address, ":")
-	i.java = newLinePeer(t, "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xmx1g",
-		"-Xverify:none", "-Dfile.encoding=UTF-8", "-Djava.io.tmpdir="+t.TempDir(),
-		"-cp", tools+"/classes:"+tools+"/lib/*", "Peer", port, string(properties))
+	i.java = newLinePeer(t, "java", append(smallJava(t.TempDir()),
+		"-cp", tools+"/classes:"+tools+"/lib/*", "Peer", port, string(properties))...)
 	i.python = newLinePeer(t, tools+"/venv/bin/python", tools+"/sources/read.py", string(properties))
 	i.awaitCatalog = sync.OnceValue(func() error {
 		_, err := i.java.call("ping", "")
