@@ -44,7 +44,7 @@ func toFloat(d connect.Data, bits int) (float64, error) {
 func compareDigits(text string, f float64, bits int, mayBePrinted bool) error {
 	const printedDigits, amountPlaces = 17, 8
 	var buffer [32]byte
-	if string(strconv.AppendFloat(buffer[:0], f, 'f', -1, bits)) == text { // the usual case allocates nothing
+	if string(strconv.AppendFloat(buffer[:0], f, 'f', -1, bits)) == text { // the usual case
 		return nil
 	}
 	digits := significantDigits(text)
