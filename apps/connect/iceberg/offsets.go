@@ -21,10 +21,9 @@ const (
 	// writerProperty has the name of the only connector that may write a table in a directory.
 	writerProperty = "troupe.writer"
 
-	// Longer offsets than summaryBytesMax are in the header of the manifest list, from headerLevel on.
+	// Longer offsets than summaryBytesMax are in the header of the manifest list, from level 6 on.
 	// The summary then has inHeader. Every version of the metadata repeats all summaries.
 	summaryBytesMax = 512
-	headerLevel     = 6
 	inHeader        = "in the manifest list"
 )
 

@@ -124,7 +124,7 @@ func testOffsetsOfManyPartitions(f *fixture) {
 	if grown > 2000 {
 		f.Fail()
 	}
-	d.task.FeatureLevel = headerLevel - 1
+	d.sink.session.options.isHeld = true
 	d.write(numbered(101)...)
 	if f.metadata().Head(spec.MainBranch).Summary[d.sink.targets[f.table].offsetsKey()] == inHeader {
 		f.Error("a held level has the new format")

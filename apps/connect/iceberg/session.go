@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/catalog"
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -34,6 +35,7 @@ func newSession(t *connect.SinkTask) (*session, error) {
 	if err := cmp.Or(err, o.checkTopics(t.Partitions)); err != nil {
 		return nil, err
 	}
+	o.isHeld = !t.HasLevel(level.Release050 + 1)
 	sum := sha256.Sum256([]byte(t.Group + "@" + t.Cluster))
 	s := &session{task: t, options: o, places: places{}, workers: fmt.Sprintf("%x", sum[:4]), run: rand.Text()[:10],
 		status: status{task: t}, names: map[string]string{}}

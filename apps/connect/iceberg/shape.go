@@ -194,7 +194,7 @@ func (s *shape) define(c *change, later []connect.Record, partitioning string) (
 	}
 	s.borrowFields(c, later, partitioning)
 	d.Properties = map[string]string{}
-	if !s.rules.CoercesValues {
+	if !s.rules.CoercesValues && !s.options.isHeld {
 		d.Properties[inferredProperty] = "true"
 	}
 	if s.options.config.Bool(maintainSetting) {

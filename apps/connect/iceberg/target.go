@@ -225,7 +225,7 @@ func (t *target) tryCommit(ctx context.Context) error {
 	c.SnapshotID = table.NewSnapshotID()
 	next := offsets{Snapshot: c.SnapshotID, Sequence: t.table.NextSequenceNumber(), TimeMS: time.Now().UnixMilli(),
 		Marks: all.with(t.next), FoundRows: all.FoundRows && !all.isRolledBack}
-	next.addTo(&c, t.offsetsKey(), s.task.HasLevel(headerLevel))
+	next.addTo(&c, t.offsetsKey(), !s.options.isHeld)
 	c.Properties[originProperty] = t.origin()
 	if s.catalog.IsDirectory() {
 		c.Properties[writerProperty] = s.task.Name
