@@ -151,8 +151,13 @@ func (l *ledger) checkpoints() connect.Checkpoints {
 // seek returns where reading begins, after the sink has lowered the checkpoints that it wants.
 func (l *ledger) seek(wanted connect.Checkpoints) (map[string]map[int32]kgo.Offset, error) {
 	for p, at := range l.places {
+		from := at.read
 		if c, ok := wanted[p]; ok {
 			at.read = max(min(at.read, c.Next), 0)
+		}
+		if at.read < from { // the topic may have grown since those records
+			l.mayOrder[p.Topic] = true
+			at.progress.MayOrder = !l.isBelow(orderLevel)
 		}
 	}
 	if err := l.checkEnds(l.work); err != nil {

@@ -27,6 +27,8 @@ type queue struct {
 	fetched, end int64
 	// millis ranks the queue. It is lowest while the next record is unknown, which holds all back.
 	millis int64
+	// taken is the rank of the last record that has left.
+	taken int64
 }
 
 // newMerge takes the offset at which each partition is read.
@@ -45,6 +47,22 @@ func (q *queue) add(records []*kgo.Record) {
 	for _, r := range records {
 		q.bytes += sizeOf(r)
 	}
+}
+
+// rank returns the time that places the queue's first record.
+func (q *queue) rank() int64 {
+	const outlierMillis = 60_000
+	if q.records[0].Attrs.IsControl() { // a marker has the broker's time, not the producer's
+		return math.MinInt64
+	}
+	own := q.records[0].Timestamp.UnixMilli()
+	if len(q.records) > 1 && !q.records[1].Attrs.IsControl() {
+		// One record far ahead of both neighbors must not hold back its whole partition.
+		if next := q.records[1].Timestamp.UnixMilli(); next >= q.taken && own-next > outlierMillis {
+			return next
+		}
+	}
+	return own
 }
 
 // needsRound reports whether records wait although the round is over.
@@ -76,9 +94,7 @@ func (m *merge) first() *queue {
 		next, millis := q.fetched, int64(math.MinInt64)
 		if len(q.records) > 0 {
 			next = q.records[0].Offset
-			if !q.records[0].Attrs.IsControl() { // a marker has the broker's time, not the producer's
-				millis = q.records[0].Timestamp.UnixMilli()
-			}
+			millis = q.rank()
 		}
 		switch {
 		case next >= q.end:
@@ -100,6 +116,7 @@ func (m *merge) next() *kgo.Record {
 		return nil
 	}
 	r := q.records[0]
+	q.taken = q.millis
 	q.records[0] = nil
 	q.records = q.records[1:]
 	q.bytes -= sizeOf(r)

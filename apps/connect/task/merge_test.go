@@ -62,3 +62,20 @@ func TestARecordFromTheFutureDoesNotWaitForLaterRounds(t *testing.T) {
 		t.Errorf("the round has %v", got)
 	}
 }
+
+func TestOneWrongTimestampDoesNotReorderPartitions(t *testing.T) {
+	m := newMerge([]int64{0, 0})
+	for p, hours := range [][]int64{{1, 99, 2, 5}, {3, 6, 0, 7}} {
+		for offset, hour := range hours {
+			m.queues[p].add([]*kgo.Record{{Offset: int64(offset), Timestamp: time.Unix(hour*3600, 0)}})
+		}
+	}
+	m.beginRound([]int64{4, 4})
+	var got []int64
+	for r := m.next(); r != nil; r = m.next() {
+		got = append(got, r.Timestamp.Unix()/3600)
+	}
+	if !slices.Equal(got, []int64{1, 99, 2, 3, 5, 6, 0, 7}) {
+		t.Errorf("the order is %v", got)
+	}
+}

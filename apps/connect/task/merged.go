@@ -153,7 +153,8 @@ func (s *sinkRun) examineStall(ctx context.Context, topic string, m *mergedTopic
 		if time.Since(m.probed) < stallTime {
 			return reason
 		}
-		rest := logscan.Request{Topic: topic, Spans: []logscan.Span{{Partition: p.Number, Start: q.fetched, End: q.end}}}
+		rest := logscan.Request{Topic: topic,
+			Spans: []logscan.Span{{Partition: p.Number, Start: q.fetched, End: q.end}}}
 		if logscan.Read(ctx, s.env.Cluster.Kafka, rest, func(*kgo.Record) error { return errHasRecords }) != nil {
 			m.probed = time.Now()
 			return reason
@@ -183,7 +184,7 @@ func (s *sinkRun) pauseFullQueues() {
 }
 
 // checkKeyOrder reports the first record that follows a newer one of its key in another partition.
-// A merge cannot prevent that if the timestamps within a partition go back.
+// A merge cannot prevent that if the timestamps within a partition go back or stand still.
 func (s *sinkRun) checkKeyOrder(r *kgo.Record) {
 	if s.hasDisorder || r.Key == nil || r.Attrs.IsControl() || !s.merges.recent.add(r) {
 		return
@@ -191,8 +192,8 @@ func (s *sinkRun) checkKeyOrder(r *kgo.Record) {
 	s.hasDisorder = true
 	s.log.Warn("a key has a newer record in another partition, which the sink has got first",
 		"topic", r.Topic, "partition", r.Partition, "offset", r.Offset)
-	s.report.setDetail("keys out of order", fmt.Sprintf("offset %d of %s/%d follows a record of its key with a later "+
-		"timestamp in another partition, so rows can be outdated: send them again", r.Offset, r.Topic, r.Partition))
+	s.report.setDetail("keys out of order", fmt.Sprintf("offset %d of %s/%d follows a record of its key in another "+
+		"partition that is no older, so rows can be outdated: send them again", r.Offset, r.Topic, r.Partition))
 }
 
 // recentKeys has the last record of some keys. A key takes the slot of an earlier key.
@@ -207,7 +208,7 @@ type recentKey struct {
 	partition int32
 }
 
-// add reports whether the key's last record was newer, and in another partition.
+// add reports whether the key's last record was no older, and in another partition.
 func (k *recentKeys) add(r *kgo.Record) bool {
 	const slots = 1 << 15
 	if k.slots == nil {
@@ -217,5 +218,5 @@ func (k *recentKeys) add(r *kgo.Record) bool {
 		r.Partition}
 	last := k.slots[own.hash%slots]
 	k.slots[own.hash%slots] = own
-	return last.hash == own.hash && last.partition != own.partition && last.millis > own.millis
+	return last.hash == own.hash && last.partition != own.partition && last.millis >= own.millis
 }

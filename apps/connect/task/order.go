@@ -34,19 +34,20 @@ func (l *ledger) orderKeys(ctx context.Context, topic string) (isKept bool, err 
 		l.wantsOrder = true
 		return false, errReopen
 	}
-	g := state.NewGeneration(l.connector, state.OrderWanted)
-	if err := l.producer.Write(ctx, state.GroupOffsets{}, l.env.Offsets.GenerationRecord(l.id.Connector, g)); err != nil {
+	wanted := l.env.Offsets.GenerationRecord(l.id.Connector, state.NewGeneration(l.connector, state.OrderWanted))
+	if err := l.producer.Write(ctx, state.GroupOffsets{}, wanted); err != nil {
 		return false, err
 	}
 	return false, errReopen
 }
 
 // topicsToOrder leaves out the topics that a connector of an earlier release has divided among its
-// tasks, since one task may be too slow. That ends when they grow, or their offsets are set.
+// tasks, since one task may be too slow. That ends when they grow, or are read again.
 func topicsToOrder(topics layout, offsets state.SinkOffsets) map[string]bool {
 	all := map[string]bool{}
 	for _, p := range topics.partitions() {
-		if v := offsets.Decide(p, state.Log{Topic: topics[p.Topic].ID}); v.Reason != state.Stored || v.Progress.MayOrder {
+		v := offsets.Decide(p, state.Log{Topic: topics[p.Topic].ID})
+		if v.Reason != state.Stored || v.Progress.MayOrder {
 			all[p.Topic] = true
 		}
 	}

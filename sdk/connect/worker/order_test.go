@@ -77,10 +77,16 @@ func startKeyedStore(t *testing.T, partitions int, broker ...embed.Option) *keye
 	s := &keyedStore{t: t, partitions: partitions, numbers: map[any]int{}, offsets: map[connect.Partition]int64{},
 		writers: map[int]bool{}}
 	open := func(_ context.Context, task *connect.SinkTask) (connect.Sink, error) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for p, c := range task.Checkpoints {
+			c.Next = min(c.Next, s.offsets[p])
+			task.Checkpoints[p] = c
+		}
 		return keyedSink{store: s, task: task}, nil
 	}
-	s.Cluster = connecttest.StartWith(t, worker.Options{Connectors: []*connect.Connector{{Class: "Keyed", OpenSink: open}}},
-		broker...)
+	s.Cluster = connecttest.StartWith(t,
+		worker.Options{Connectors: []*connect.Connector{{Class: "Keyed", OpenSink: open}}}, broker...)
 	s.Broker.CreateTopic("t", partitions)
 	return s
 }
@@ -91,7 +97,8 @@ func (s *keyedStore) run(more ...string) {
 }
 
 func (s *keyedStore) producer(more ...kgo.Opt) *kgo.Client {
-	return s.Broker.NewClient(append(more, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DefaultProduceTopic("t"))...)
+	return s.Broker.NewClient(append(more, kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.DefaultProduceTopic("t"))...)
 }
 
 // write gives each key its next numbers. They are long, so that the task has to pause partitions.
@@ -159,7 +166,8 @@ func TestAKeyKeepsItsOrderThroughAddedPartitionsAndCrashes(t *testing.T) {
 	}
 }
 
-func TestASinkOfAnEarlierReleaseKeepsItsTasksUntilItsTopicGrows(t *testing.T) {
+// startDivided returns a store whose offsets are like those of release 0.5.0, without a worker.
+func startDivided(t *testing.T) *keyedStore {
 	s := startKeyedStore(t, 3)
 	s.write(1)
 	s.run("tasks.max=3", "key.order=false")
@@ -177,8 +185,20 @@ func TestASinkOfAnEarlierReleaseKeepsItsTasksUntilItsTopicGrows(t *testing.T) {
 	s.write(1)
 	must(t, s.Worker.SetState(t.Context(), "out", worker.Running))
 	s.await(2*storedKeys, 3)
-
 	s.Worker.Close()
+	return s
+}
+
+func TestASinkOfAnEarlierReleaseOrdersKeysWhenItReadsAgain(t *testing.T) {
+	s := startDivided(t)
+	clear(s.numbers)
+	clear(s.offsets)
+	s.Worker = s.AddWorker("last")
+	s.await(4*storedKeys, 1)
+}
+
+func TestASinkOfAnEarlierReleaseKeepsItsTasksUntilItsTopicGrows(t *testing.T) {
+	s := startDivided(t)
 	s.write(20)
 	s.grow(4)
 	s.write(20)
