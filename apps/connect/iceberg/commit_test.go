@@ -112,7 +112,7 @@ func testRollbackPastSetOffsets(f *fixture) {
 
 	d.setMain(first)
 	_, err := f.tryOpen()
-	f.fails(err, "lacks t/0 from offset 1")
+	f.fails(err, "offsets on: troupe group seek connect-sink t:0=1")
 	f.committed = connect.Checkpoint{Next: 1, Lineage: "set again"}
 	f.open().write()
 	f.want(numbered(0, 1, 2)...)
@@ -124,7 +124,7 @@ func testDroppedAfterSetOffsets(f *fixture) {
 	f.open().write(numbered(1)...)
 	f.ice.Drop(f.T, f.table)
 	_, err := f.tryOpen()
-	f.fails(err, "lacks t/0 from offset 0")
+	f.fails(err, "offsets on: troupe group seek connect-sink t:0=0")
 	for _, lineage := range []string{"reset", "reset again"} { // these read all records
 		f.committed = connect.Checkpoint{Lineage: lineage}
 		f.open().write()

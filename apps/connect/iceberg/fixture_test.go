@@ -3,6 +3,7 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -60,6 +61,8 @@ type fixture struct {
 	namespace, table string
 	class            *connect.JavaClass
 
+	// name is the connector's, or empty for "sink".
+	name      string
 	cluster   string
 	log       []connect.Record
 	committed connect.Checkpoint
@@ -177,7 +180,7 @@ func (f *fixture) tryOpen(more ...string) (*driver, error) {
 	f.must(err)
 	epoch := f.epoch.Add(1)
 	t := &connect.SinkTask{Checkpoints: connect.Checkpoints{source: f.committed}, Partitions: map[string]int32{"t": 1},
-		Task: connect.Task{Name: "sink", Cluster: f.cluster, Count: 1, Config: config,
+		Task: connect.Task{Name: cmp.Or(f.name, "sink"), Cluster: f.cluster, Count: 1, Config: config,
 			Log: slog.New(slog.NewTextHandler(f.Output(), nil)), Report: func(k, v string) { f.reports.Store(k, v) }}}
 	t.Commit = func(_ context.Context, c connect.Checkpoints) error {
 		if f.epoch.Load() != epoch {

@@ -21,7 +21,7 @@ var errOtherKeys = errors.New("the topic's keys differ from the IDs of its rows,
 // admit fails unless a record can be written without doubling a row or overtaking its key.
 func (t *target) admit(ctx context.Context, r *connect.Record) (err error) {
 	if t.shape.keys == nil {
-		return t.checkFormerName(r)
+		return t.checkOverlap(r)
 	}
 	if task := t.session.task; !t.isOrdered && task.Partitions[r.From.Topic] > 1 {
 		t.isOrdered, err = task.OrderKeys(ctx, r.From.Topic)

@@ -27,6 +27,8 @@ type span struct {
 	Next  int64 `json:"next"`
 	// Former is what the table had when the offset was set, as far as it is not read again.
 	Former formerMark `json:"former,omitzero"`
+	// HasUnmarked is set if the table then had rows without marks, which may be from before First.
+	HasUnmarked bool `json:"unmarked,omitempty"`
 }
 
 type formerMark struct {
@@ -56,7 +58,9 @@ func newPlace(c connect.Checkpoint) *place {
 	at.note = note{Tables: map[string]span{}, Rejected: map[int64]uint32{}}
 	maps.Copy(at.note.Rejected, stored.Rejected)
 	for name, s := range stored.Tables { // a failover can have lowered the checkpoint
-		at.note.Tables[name] = span{First: min(s.First, c.Next), Next: min(s.Next, c.Next), Former: s.Former}
+		s.First = min(s.First, c.Next)
+		s.Next = min(s.Next, c.Next)
+		at.note.Tables[name] = s
 	}
 	return at
 }
@@ -85,13 +89,14 @@ func (at *place) noteCommitted(table string, next int64) {
 	at.state = ""
 }
 
-// noteFormer records the mark that a new lineage finds in a table.
+// noteFormer records the mark that a new lineage finds in a table. It is zero for rows without.
 func (at *place) noteFormer(table string, m mark) {
 	if _, isKnown := at.note.Tables[table]; isKnown || m.Lineage == at.lineage || at.durable <= 0 {
 		return
 	}
 	at.noteCommitted(table, at.durable)
 	s := at.note.Tables[table]
+	s.HasUnmarked = m == mark{}
 	s.Former = formerMark{Lineage: m.Lineage, Next: min(m.Next, at.durable)}
 	at.note.Tables[table] = s
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/table"
@@ -27,7 +26,7 @@ const (
 	inHeader        = "in the manifest list"
 )
 
-var errOffsetsChanged = errors.New("its offsets have changed, through an earlier task or a rollback")
+var errOffsetsChanged = errors.New("its offsets have changed, through another task or a rollback")
 
 // offsets are those of a connector in a branch, and a stored format. They are a table property,
 // which outlasts snapshots. Each snapshot has a copy, which a rollback returns to.
@@ -40,11 +39,19 @@ type offsets struct {
 	// FoundRows is set if the table had rows before the first of these commits, and no rollback has
 	// followed. A partition without a mark can then have rows.
 	FoundRows bool `json:"foundRows,omitempty"`
+	// Sharing shows whether connectors of other names may append the same records.
+	Sharing string `json:"sharing,omitempty"`
+	// EmptyMS is the time of the last commit that found no rows. Older marks of other names are void.
+	EmptyMS int64 `json:"empty,omitempty"`
 
 	// undone has the marks of the property, if the table's history lacks their commit.
 	undone []mark
 	// isRolledBack is set if the history proves that the rows of the undone commits are gone.
 	isRolledBack bool
+	// hasRows is set if the table has data files.
+	hasRows bool
+	// others has the offsets of other connectors, by name.
+	others map[string]offsets
 }
 
 // mark is the offset after the last record of a partition that has changed a table.
@@ -99,6 +106,11 @@ func readOffsets(ctx context.Context, t *table.Table, key string) (offsets, erro
 	return earlier, err
 }
 
+// foundRows returns FoundRows for the next commit.
+func (o offsets) foundRows() bool {
+	return !o.isRolledBack && (o.FoundRows || (o.Marks == nil && o.hasRows))
+}
+
 // addTo stores the offsets with a commit.
 func (o offsets) addTo(c *table.Change, key string, mayUseHeader bool) {
 	encoded, _ := json.Marshal(o)
@@ -119,34 +131,6 @@ func (o offsets) of(at places) marks {
 		}
 	}
 	return own
-}
-
-// checkFormer fails if a table has lost rows from before the offsets were set. Only the operator
-// knows which of their records were skipped on purpose.
-func (o offsets) checkFormer(noted string, all places) error {
-	var gaps []string
-	own := o.of(all)
-	for p, at := range all {
-		former := at.note.Tables[noted].Former
-		if _, has := own[p]; has || former.Next == 0 {
-			continue
-		}
-		var found mark
-		for _, m := range o.Marks {
-			if m.from() == p && found.Lineage != former.Lineage {
-				found = m
-			}
-		}
-		if found.Lineage != former.Lineage || found.Next < former.Next {
-			gaps = append(gaps, fmt.Sprintf("%s from offset %d", p, found.Next))
-		}
-	}
-	if gaps == nil {
-		return nil
-	}
-	slices.Sort(gaps)
-	return fmt.Errorf("it was dropped, or rolled back to before the offsets were last set: stop the connector, "+
-		"and set or reset its offsets. The table lacks %s", strings.Join(gaps, ", "))
 }
 
 // with returns all marks after a task's commit.

@@ -20,7 +20,10 @@ import (
 )
 
 var rereadingTests = []func(*fixture){testReplacedTable, testCopyInPlace, testRollbackBeforeTheSink,
-	testRenamedConnector, testOffsetsOfManyPartitions, testAddedPartitions, testOrigins}
+	testRenamedConnector, testOldNameKeepsRunning, testRollbackPastARename, testNewNameForAnEmptiedTable,
+	testOffsetsOfManyPartitions, testAddedPartitions, testOrigins}
+
+const fromStart = "offsets on: troupe group seek connect-sink t:0=0"
 
 func (d *driver) update(updates ...spec.Update) {
 	_, err := d.sink.session.catalog.Commit(d.f.Context(), icetest.Must(catalog.ParseName(d.f.table)), nil, updates)
@@ -49,14 +52,19 @@ func testReplacedTable(f *fixture) {
 	d.replace()
 	f.fails(d.put(numbered(2)...).commit(), "offsets have changed")
 	_, err := f.tryOpen(both)
-	f.fails(err, "seek connect-sink t:0=2 ; if it has none of them: troupe group seek connect-sink t:0=0")
+	f.fails(err, "To continue: troupe group seek connect-sink t:0=2 ;")
+	f.fails(err, fromStart)
 	f.committed = connect.Checkpoint{Next: 2, Lineage: "set"}
 	d = f.open(both).put()
 	d.crash()
 	d.replace()
 	_, err = f.tryOpen(both)
 	f.fails(err, "t:0=3 ;")
+	f.fails(err, fromStart)
 	f.want(numbered(0, 1, 2)...)
+	f.ice.Drop(f.T, f.table)
+	_, err = f.tryOpen(both)
+	f.fails(err, fromStart)
 	f.table = f.namespace + ".a"
 	f.want(numbered(0, 1, 2)...)
 }
@@ -104,6 +112,47 @@ func testRenamedConnector(f *fixture) {
 	f.await(c, numbered(0, 1, 2)...)
 	c.Put("twice", append(given, renameCheckSetting+"=false")...)
 	f.await(c, numbered(0, 0, 1, 1, 2, 2)...)
+}
+
+// renamed returns the same connector under another name, with its offset set.
+func (f *fixture) renamed(next int64) *fixture {
+	return &fixture{T: f.T, ice: f.ice, namespace: f.namespace, table: f.table, cluster: f.cluster, name: "renamed",
+		log: slices.Clone(f.log), committed: connect.Checkpoint{Next: next, Lineage: "b"}}
+}
+
+func testOldNameKeepsRunning(f *fixture) {
+	old := f.open().write(numbered(0)...).put(numbered(1)...)
+	f.renamed(1).open().write()
+	f.fails(old.commit(), "offsets have changed")
+	f.fails(f.open().tryPut(), `the connector "renamed"`)
+	f.committed = connect.Checkpoint{Next: 2, Lineage: "set"}
+	f.open().write(numbered(2)...)
+	f.want(numbered(0, 1, 2)...)
+}
+
+func testRollbackPastARename(f *fixture) {
+	d := f.open().write(numbered(0)...)
+	first := f.metadata().Head(spec.MainBranch).ID
+	d.write(numbered(1)...)
+	f = f.renamed(2)
+	f.open().write(numbered(2)...).setMain(first)
+	_, err := f.tryOpen()
+	f.fails(err, "offsets on: troupe group seek connect-sink t:0=1")
+	f.committed = connect.Checkpoint{Next: 1, Lineage: "set"}
+	f.open().write()
+	f.want(numbered(0, 1, 2)...)
+}
+
+func testNewNameForAnEmptiedTable(f *fixture) {
+	d := f.open().write(numbered(0, 1)...)
+	emptied := d.sink.targets[f.table].table
+	f.must(emptied.Commit(f.Context(), table.Change{Operation: "delete",
+		Removed: []string{icetest.Must(emptied.Files(f.Context()))[0].File.Path}}))
+	f = f.renamed(0)
+	f.log = nil
+	f.open().write(numbered(0)...)
+	f.open().write(numbered(1)...)
+	f.want(numbered(0, 1)...)
 }
 
 // testOffsetsOfManyPartitions rolls back to a snapshot whose offsets are in its manifest list.

@@ -36,7 +36,7 @@ type target struct {
 	stored, next marks
 	progress     tablestatus.Table
 
-	former formerName
+	overlaps map[connect.Partition]overlap
 
 	// isOrdered is set once the task is known to get each key's records in their order.
 	isOrdered bool
@@ -62,7 +62,7 @@ func (t *target) load(ctx context.Context) error {
 	})
 	t.loaded = time.Now()
 	if errors.Is(err, catalog.ErrNotFound) {
-		return offsets{}.checkFormer(s.options.noteName(t.name), s.places)
+		return t.checkFormer(offsets{})
 	}
 	if err != nil {
 		return err
@@ -94,19 +94,25 @@ func (t *target) resume(ctx context.Context) error {
 	if all.TimeMS != 0 {
 		t.progress.Committed = time.UnixMilli(all.TimeMS)
 	}
-	for _, m := range all.Marks {
+	for _, m := range all.provenMarks() {
 		if at := s.places[m.from()]; at != nil && m.Workers == s.workers && !s.options.isDynamic {
 			at.noteFormer(s.options.noteName(t.name), m)
 		}
 	}
 	t.stored = all.of(s.places)
 	t.next = maps.Clone(t.stored)
+	t.findOverlaps(all)
+	for p, at := range s.places {
+		if _, has := t.stored[p]; !has && all.foundRows() && !s.options.isDynamic {
+			at.noteFormer(s.options.noteName(t.name), mark{})
+		}
+	}
 	own := connect.Checkpoints{}
 	for p, m := range t.stored {
 		own[p] = connect.Checkpoint{Next: m.Next, Checksum: m.Checksum}
 		t.otherKeys[p.Topic] = t.otherKeys[p.Topic] || m.HasOtherKeys
 	}
-	if err := cmp.Or(t.checkRereading(ctx, all), t.findFormerName(ctx, all), t.checkHistory(ctx, all)); err != nil {
+	if err := cmp.Or(t.checkRereading(all), t.checkHistory(ctx, all)); err != nil {
 		return err
 	}
 	if err := s.task.Rewind(ctx, own); err != nil {
@@ -161,9 +167,19 @@ func (t *target) offsetsKey() string {
 }
 
 func (t *target) offsets(ctx context.Context) (offsets, error) {
-	s := t.session
 	all, err := readOffsets(ctx, t.table, t.offsetsKey())
-	return all, cmp.Or(err, all.checkFormer(s.options.noteName(t.name), s.places))
+	if err != nil {
+		return all, err
+	}
+	manifests, err := t.table.Manifests(ctx, t.table.Snapshot())
+	if err != nil {
+		return all, err
+	}
+	all.hasRows = slices.ContainsFunc(manifests, func(m spec.ManifestFile) bool {
+		return !m.HasDeletes && m.AddedFiles+m.ExistingFiles > 0
+	})
+	all.others, err = t.otherNames(ctx)
+	return all, cmp.Or(err, t.checkFormer(all))
 }
 
 func (t *target) refresh(ctx context.Context) error {
@@ -205,7 +221,7 @@ func (t *target) tryCommit(ctx context.Context) error {
 		return err
 	case maps.Equal(own, t.next): // the response to an earlier attempt was lost
 		return nil
-	case !maps.Equal(own, t.stored), t.narrowedSchema() != nil:
+	case !maps.Equal(own, t.stored), t.findOverlaps(all), t.narrowedSchema() != nil:
 		return errOffsetsChanged
 	}
 	// A successor with another lineage would not show in these marks.
@@ -216,15 +232,12 @@ func (t *target) tryCommit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if all.Marks == nil {
-		all.FoundRows, err = t.hasRows(ctx)
-		if err != nil {
-			return err
-		}
-	}
 	c.SnapshotID = table.NewSnapshotID()
 	next := offsets{Snapshot: c.SnapshotID, Sequence: t.table.NextSequenceNumber(), TimeMS: time.Now().UnixMilli(),
-		Marks: all.with(t.next), FoundRows: all.FoundRows && !all.isRolledBack}
+		Marks: all.with(t.next), FoundRows: all.foundRows(), Sharing: t.sharing(all), EmptyMS: all.EmptyMS}
+	if !all.hasRows && len(all.others) > 0 {
+		next.EmptyMS = next.TimeMS
+	}
 	next.addTo(&c, t.offsetsKey(), !s.options.isHeld)
 	c.Properties[originProperty] = t.origin()
 	if s.catalog.IsDirectory() {

@@ -205,7 +205,8 @@ func TestUnusedSchemasAreRemoved(t *testing.T) {
 	for range 30 {
 		next := f.Metadata().Schema().Clone()
 		id := next.LastID() + 1
-		next.Fields = append(next.Fields, spec.Field{ID: id, Name: fmt.Sprint("c", id), Type: spec.Type{Kind: spec.Long}})
+		next.Fields = append(next.Fields,
+			spec.Field{ID: id, Name: fmt.Sprint("c", id), Type: spec.Type{Kind: spec.Long}})
 		f.update(spec.AddSchema(next, id), spec.SetCurrentSchema(-1))
 	}
 	f.maintain()

@@ -23,8 +23,9 @@ func unusedSchemas(m *spec.Metadata) (ids []int) {
 		}
 		isUsed[*s.SchemaID] = true
 	}
+	isDropped := func(f spec.PartitionField) bool { return m.Schema().Name(f.SourceID) == "" }
 	for _, p := range m.Specs {
-		if slices.ContainsFunc(p.Fields, func(f spec.PartitionField) bool { return m.Schema().Name(f.SourceID) == "" }) {
+		if slices.ContainsFunc(p.Fields, isDropped) {
 			return nil
 		}
 	}

@@ -1,0 +1,109 @@
+package iceberg
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// A renamed connector starts without offsets, and the old name can keep running or come back. So a
+// task compares what it appends with the marks that its workers have stored under other names.
+
+// The values of offsets.Sharing.
+const sharingAllowed, sharingRefused = "allowed", "refused"
+
+// clockSkewMax is how much a producer's clock may be ahead of a worker's.
+const clockSkewMax = time.Minute
+
+// overlap shows that another name has committed records which the task has still to write.
+type overlap struct {
+	name string
+	end  int64
+	// timeMS is the time of that name's last commit. A later record is from a newer topic.
+	timeMS int64
+}
+
+// otherNames returns the offsets of these workers' other connectors, by name.
+func (t *target) otherNames(ctx context.Context) (map[string]offsets, error) {
+	all := map[string]offsets{}
+	for key := range t.table.Metadata().Properties {
+		name, isOffsets := strings.CutPrefix(key, offsetsPrefix+t.table.Branch()+".")
+		if !isOffsets || name == t.session.task.Name {
+			continue
+		}
+		other, err := readOffsets(ctx, t.table, key)
+		if connect.IsUnavailable(err) { // that connector reports its own damage
+			return nil, err
+		}
+		if other.Marks == nil && !other.isRolledBack { // a replaced table can still have its rows
+			other, _ = parseOffsets(key, t.table.Metadata().Properties[key])
+			other.undone = other.Marks
+		}
+		other.Marks = slices.DeleteFunc(other.Marks, func(m mark) bool { return m.Workers != t.session.workers })
+		all[name] = other
+	}
+	return all, nil
+}
+
+// provenMarks returns the marks of all names whose rows the table has, those of this name first.
+func (o offsets) provenMarks() []mark {
+	all := slices.Clone(o.Marks)
+	for _, name := range slices.Sorted(maps.Keys(o.others)) {
+		if other := o.others[name]; other.undone == nil && other.Sharing != sharingAllowed {
+			all = append(all, other.Marks...)
+		}
+	}
+	return all
+}
+
+// sharing returns the value for the next commit. It stays empty for a connector of release 0.5.0,
+// which may share its table with another of that release.
+func (t *target) sharing(own offsets) string {
+	switch {
+	case !t.session.task.Config.Bool(renameCheckSetting):
+		return sharingAllowed
+	case own.Marks != nil && own.Sharing == "":
+		return ""
+	}
+	return sharingRefused
+}
+
+// findOverlaps reports whether another name has committed records that wait for this task's commit.
+func (t *target) findOverlaps(own offsets) (isOvertaken bool) {
+	found, sharing := map[connect.Partition]overlap{}, t.sharing(own)
+	for name, other := range own.others {
+		isShared := sharing == sharingAllowed || other.Sharing == sharingAllowed || sharing+other.Sharing == ""
+		if isShared || !own.hasRows || other.TimeMS <= own.EmptyMS {
+			continue
+		}
+		for _, m := range other.Marks {
+			p := m.from()
+			if at := t.session.places[p]; at != nil && m.Next > max(at.durable, t.stored[p].Next, found[p].end) {
+				found[p] = overlap{name, m.Next, other.TimeMS}
+				isOvertaken = isOvertaken || (m.Next > t.overlaps[p].end && t.next[p].Next > t.stored[p].Next)
+			}
+		}
+	}
+	t.overlaps = found
+	return isOvertaken && t.shape.keys == nil
+}
+
+// checkOverlap fails if a record would be appended a second time.
+func (t *target) checkOverlap(r *connect.Record) error {
+	other := t.overlaps[r.From]
+	if r.Offset >= other.end || r.Time.After(time.UnixMilli(other.timeMS).Add(clockSkewMax)) {
+		return nil
+	}
+	ends := map[connect.Partition]int64{}
+	for p, o := range t.overlaps {
+		ends[p] = o.end
+	}
+	return fmt.Errorf("it has the offsets of the connector %.200q for %s, so these records would be appended again. "+
+		"If that is wanted, set %s=false. To take that connector's place, stop both, and resume this one after: %s",
+		other.name, r.From.Topic, renameCheckSetting, t.session.seekCommand(ends))
+}
