@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/testcert"
 )
 
@@ -60,6 +61,11 @@ func openWith(t *testing.T, o Options) (*Listener, *nats.Conn) {
 			t.Error(err)
 		}
 		st.Close()
+	})
+	// A node opens its listener after its actors have started, but this actor may not have run yet.
+	wait.Until(t, time.Minute, "the actor's subscriptions", func() bool {
+		account := l.server.Load().GlobalAccount()
+		return account.SubscriptionInterest("greet.all") && account.SubscriptionInterest(direct)
 	})
 	return l, conn
 }
