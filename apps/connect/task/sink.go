@@ -62,8 +62,8 @@ type sinkRun struct {
 
 func runSink(u *run) (err error) {
 	defer func(hadOrder bool) {
-		if err != nil && u.ctx.Err() == nil && !hadOrder && u.hasStoredOrder() { // task 0 has fenced this run
-			err = errReopen
+		if err != nil && u.ctx.Err() == nil && !hadOrder && u.hasStoredOrder() {
+			err = errReopen // task 0 has fenced this run
 		}
 	}(u.hasStoredOrder())
 	if err := u.fence(); err != nil {
