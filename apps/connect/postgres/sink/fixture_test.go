@@ -176,6 +176,7 @@ func (f *fixture) tryOpen(from connect.Partition, at connect.Checkpoint, fenced 
 		Partitions: map[string]int32{from.Topic: 1},
 		Commit:     func(context.Context, connect.Checkpoints) error { return fenced },
 		Rewind:     func(context.Context, connect.Checkpoints) error { return nil },
+		OrderKeys:  func(context.Context, string) (bool, error) { return false, nil },
 		Reject: func(_ context.Context, r *connect.Record, reason error) error {
 			d.rejected[r.Offset] = reason
 			return nil
