@@ -29,3 +29,6 @@ const (
 
 // Debezium writes infinite timestamps as these numbers, or as numbers beyond them.
 const Infinity, NegativeInfinity = 9223372036825200000, -9223372036832400000
+
+// Debezium writes infinite dates as these numbers.
+const InfiniteDate, NegativeInfiniteDate = 2146033979, -2147472691

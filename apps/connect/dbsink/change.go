@@ -101,6 +101,7 @@ func (s *Sink) addChange(ctx context.Context, d *destination, record *connect.Re
 			return s.addChange(ctx, d, record, rows...)
 		}
 	}
+	s.reportInexact(record, rows[0])
 	c.line = lines[len(s.filling.lines):]
 	s.filling.lines = lines
 	s.filling.changes = append(s.filling.changes, c)

@@ -86,6 +86,7 @@ func runSuite(t *testing.T, db database) {
 	for name, test := range map[string]func(database){
 		"edges": testEdgeValues, "widening": testWidening, "attributes": testWideningKeepsTheDefinition,
 		"tasks": testWideningByTwoTasks, "refusals": testRefusedWidening, "modes": testAssumedModes,
+		"keys": testInexactKeys, "hours": testKeysInARepeatedHour, "arrays": testInexactArrays,
 	} {
 		t.Run(name, func(t *testing.T) {
 			db.T = t
@@ -159,10 +160,10 @@ func (db database) open(topic string, settings ...string) *task {
 	return k
 }
 
-func (k *task) put(value connect.Data) error {
+func (k *task) put(value connect.Data, headers ...connect.Header) error {
 	k.next++
 	return k.Put(k.db.Context(),
-		[]connect.Record{{Topic: k.from.Topic, From: k.from, Offset: k.next - 1, Value: value}})
+		[]connect.Record{{Topic: k.from.Topic, From: k.from, Offset: k.next - 1, Value: value, Headers: headers}})
 }
 
 func (k *task) flush() error {
@@ -170,9 +171,9 @@ func (k *task) flush() error {
 }
 
 // write expects a refusal with a text, or none for "".
-func (k *task) write(value connect.Data, refusal string) {
+func (k *task) write(value connect.Data, refusal string, headers ...connect.Header) {
 	k.db.Helper()
-	k.db.must(k.put(value))
+	k.db.must(k.put(value, headers...))
 	k.db.must(k.flush())
 	if err := k.rejected[k.next-1]; (err == nil) != (refusal == "") || !strings.Contains(fmt.Sprint(err), refusal) {
 		k.db.Errorf("the refusal is %v, want %q", err, refusal)

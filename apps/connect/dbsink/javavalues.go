@@ -77,7 +77,8 @@ func (o *Options) adaptFields(r *Row) {
 }
 
 // ToWallClock moves the number of a date, time or timestamp of Kafka Connect to db.timezone.
-func (v Conversions) ToWallClock(s *connect.Schema, n int64, isZoned bool) int64 {
+func (e *Encoding) ToWallClock(s *connect.Schema, n int64, isZoned bool) int64 {
+	v := e.Conversions
 	if s == nil || v.calendar == (jdbc.Calendar{}) || n >= cdc.Infinity || n <= cdc.NegativeInfinity {
 		return n
 	}
@@ -87,11 +88,11 @@ func (v Conversions) ToWallClock(s *connect.Schema, n int64, isZoned bool) int64
 	const daySeconds, finiteDays = 24 * 60 * 60, 1 << 30
 	switch {
 	case s.Name == connect.TimestampName:
-		return v.calendar.Wall(time.UnixMilli(n)).UnixMilli()
+		return e.wall(v.calendar, time.UnixMilli(n)).UnixMilli()
 	case s == &listedMicros:
-		return v.calendar.Wall(time.UnixMicro(n)).UnixMicro()
+		return e.wall(v.calendar, time.UnixMicro(n)).UnixMicro()
 	case s == &listedNanos:
-		return v.calendar.Wall(time.Unix(0, n)).UnixNano()
+		return e.wall(v.calendar, time.Unix(0, n)).UnixNano()
 	case s.Name == connect.TimeName && v.calendar.Zone != nil:
 		return jdbc.SinceMidnight(v.calendar.Wall(time.UnixMilli(n))).Milliseconds()
 	case s.Name == connect.DateName && max(n, -n) < finiteDays:

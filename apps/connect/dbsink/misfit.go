@@ -47,6 +47,7 @@ func (e *Encoding) Tolerate(s *connect.Schema, reason error, isKey, isTime bool)
 		return reason
 	case isRounded:
 		e.Count("rounded")
+		e.markAmbiguous("its column rounds it")
 	case !errors.Is(reason, ErrRange): // the server refuses such a value
 		e.Count("coerced")
 	}

@@ -39,6 +39,10 @@ type Field struct {
 	Exact []byte
 	// isUnchanged is set in an insert for a value that the record lacks.
 	isUnchanged bool
+	// IsApproximate is set by a [Writer] that has stored the value instead of Exact.
+	IsApproximate bool
+	// ambiguity is the cause for which another value could have been written the same, or empty.
+	ambiguity string
 }
 
 // isBareNull reports a null without a schema. It needs no column, and has no type for one.

@@ -27,6 +27,8 @@ type Encoding struct {
 	HasUnits bool
 	// HasTimeSetting extends them to integers whose schema names no time.
 	HasTimeSetting bool
+	// Field, unless it is nil, is the field that is being written.
+	Field *Field
 
 	// isForeign is set for a captured record whose source does not name its modes.
 	isForeign bool

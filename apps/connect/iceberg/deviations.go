@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/apps/connect/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/rows"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -50,6 +51,54 @@ func (t *target) noteDeviations(c *change) {
 			d.missing[t.name] = names[:min(len(names), shownMax)]
 		}
 	}
+}
+
+// findField returns the field of the latest row for a column of the source, or nil.
+func (s *shape) findField(c *change, column string) *rows.Field {
+	name := c.newName(c.row, column)
+	if i := slices.IndexFunc(s.fields, func(f rows.Field) bool { return f.Name == name }); i >= 0 {
+		return &s.fields[i]
+	}
+	return nil
+}
+
+// noteInexactValues reports the values of the latest row that only the record's headers have.
+func (t *target) noteInexactValues(c *change) {
+	sh := &t.shape
+	t.session.status.inexact.NoteExcept(&t.session.task.Task, c.record, func(column string) bool {
+		f := sh.findField(c, column)
+		if f == nil {
+			return false
+		}
+		concernsOldRow := f.Exact == nil && c.event.IsEvent && sh.keys != nil
+		return concernsOldRow || f.IsUnchanged || sh.builder.TakesExact(f)
+	})
+}
+
+// noteInexactKey reports a change that could have replaced or deleted the row of another key.
+func (t *target) noteInexactKey(c *change) {
+	sh, inexact, task := &t.shape, &t.session.status.inexact, &t.session.task.Task
+	builder, image := sh.builder, cdc.Image(cdc.After)
+	if !c.writesRow() {
+		builder = sh.keyBuilder
+		image = cdc.Before
+	}
+	for _, change := range builder.Changes() {
+		if change.CanMerge {
+			inexact.NoteKey(task, c.record, change.Column, change.Cause)
+		}
+	}
+	c.event.EachExact(image, func(column string, exact []byte) {
+		name := c.newName(c.row, column)
+		if !slices.ContainsFunc(sh.keys, func(key string) bool { return sh.rules.IsSameName(name, key) }) {
+			return
+		}
+		field, has := c.row.Field(column)
+		if !has {
+			field, _ = c.record.Key.Field(column)
+		}
+		inexact.NoteKeyField(task, c.record, name, field, exact)
+	})
 }
 
 func (d *deviations) show(task *connect.SinkTask) {

@@ -131,13 +131,15 @@ func (b *Builder) set(parent *column, values []any, position int, f *Field) (err
 	case !has && isEmpty(f.Value):
 	case !has && b.rules.Drop != nil:
 		b.rules.Drop(f.Name)
-		b.changes = append(b.changes, Change{below(parent.path) + f.Name, "the field has no column"})
+		b.changes = append(b.changes, Change{below(parent.path) + f.Name, "the field has no column", false})
 	case !has:
 		err = ErrNoColumn
 	case values[position] != nil, b.rules.IsInferred && parent.parts[position].givenAt == parent.visits:
 		err = ErrTwice
 	case f.IsUnchanged:
 		values[position] = Unchanged{}
+	case f.Exact != nil && b.TakesExact(f):
+		values[position], err = b.value(&parent.parts[position], unsignedDecimal(f.Value.(int64)))
 	default:
 		values[position], err = b.value(&parent.parts[position], f.Data)
 	}
@@ -180,7 +182,7 @@ func (c *column) checkRequired(values []any) error {
 func (b *Builder) value(c *column, d connect.Data) (any, error) {
 	if d.Value == nil && d.Schema != nil && b.rules.UsesDefaults && d.Schema.Default != nil {
 		d.Value = d.Schema.Default
-		b.changes = append(b.changes, Change{c.path, "null becomes the default"})
+		b.changes = append(b.changes, Change{c.path, "null becomes the default", c.isKey})
 	}
 	switch items, isList := d.Value.([]any); {
 	case d.Value == nil && c.Required:

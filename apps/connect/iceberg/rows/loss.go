@@ -49,7 +49,11 @@ var (
 )
 
 // Change describes a value that a row does not have exactly.
-type Change struct{ Column, Cause string }
+type Change struct {
+	Column, Cause string
+	// CanMerge is set for a value of the key if another key could be stored the same.
+	CanMerge bool
+}
 
 // Changes returns the inexact values of the latest row.
 func (b *Builder) Changes() []Change { return b.changes }
@@ -72,8 +76,10 @@ func (b *Builder) accept(c *column, d connect.Data, err error) error {
 	if !isLoss || l.acceptedBy > b.acceptance(c, d) {
 		return err
 	}
-	if l != errForm || !c.isChosen {
-		b.changes = append(b.changes, Change{c.path, l.cause})
+	_, isText := d.Value.(string)
+	canMerge := c.isKey && (l != errForm || isText)
+	if l != errForm || !c.isChosen || canMerge {
+		b.changes = append(b.changes, Change{c.path, l.cause, canMerge})
 	}
 	return nil
 }

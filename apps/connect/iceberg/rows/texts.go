@@ -91,6 +91,8 @@ func timeText(n int64, s *connect.Schema) string {
 		return "infinity"
 	case err == errNanos:
 		at = time.Unix(0, n).UTC()
+	case err != nil && new(Rules).timeKind(s) == spec.Date:
+		at = time.Unix(n*(microsPerDay/1e6), 0).UTC()
 	case err != nil:
 		return fmt.Sprint(n)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/apps/connect/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/convert"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -67,11 +68,11 @@ func numberMicros(n int64, s *connect.Schema, usual int64) (int64, error) {
 
 // dayMicros knows the numbers that Debezium writes for infinite dates.
 func dayMicros(days int64) (int64, error) {
-	const infiniteDays, negativeInfiniteDays = -2147472692, -2147472691
+	const overflowedInfinity = -2147472692
 	switch days {
-	case infiniteDays, math.MaxInt32:
+	case cdc.InfiniteDate, overflowedInfinity, math.MaxInt32:
 		return latestMicros, errInfinity
-	case negativeInfiniteDays, math.MinInt32:
+	case cdc.NegativeInfiniteDate, math.MinInt32:
 		return earliestMicros, errInfinity
 	}
 	return multiply(days, microsPerDay)
@@ -94,7 +95,7 @@ func toMicros(d connect.Data, usual int64, isInstant bool) (int64, error) {
 		}
 		return numberMicros(n, d.Schema, usual)
 	}
-	switch text {
+	switch spellInfinity(text, d.Schema) {
 	case "infinity":
 		return latestMicros, errInfinity
 	case "-infinity":
@@ -108,6 +109,21 @@ func toMicros(d connect.Data, usual int64, isInstant bool) (int64, error) {
 		err = errNanos
 	}
 	return t.UnixMicro(), err
+}
+
+// spellInfinity replaces Debezium's ISO texts for infinities, whose years no database has.
+func spellInfinity(text string, s *connect.Schema) string {
+	const yearMax = 5_874_897
+	if text == "" || !strings.HasPrefix(logicalName(s), debeziumTime+"Iso") {
+		return text
+	}
+	switch year, _ := strconv.Atoi(text[:1+strings.IndexByte(text[1:], '-')]); {
+	case year > yearMax:
+		return "infinity"
+	case year < -yearMax:
+		return "-infinity"
+	}
+	return text
 }
 
 // parseTime reads ISO 8601, also with a blank before the time. Without a zone it is UTC.

@@ -18,6 +18,8 @@ type Field struct {
 	connect.Data
 	// IsUnchanged is set if the row's earlier version has the value. Value is then nil.
 	IsUnchanged bool
+	// Exact, unless it is nil, is the source's own text of the value.
+	Exact []byte
 }
 
 // Rules are the choices of a sink for a table.

@@ -59,8 +59,10 @@ type encoder struct {
 func (e *encoder) appendField(dst []byte, c *column, f *dbsink.Field) (_ []byte, err error) {
 	start := len(dst)
 	e.schema = f.Schema
+	e.Field = f
+	f.IsApproximate = f.Exact != nil && !e.takesExact(c, f)
 	switch {
-	case f.Exact != nil && e.takesExact(c, f):
+	case f.Exact != nil && !f.IsApproximate:
 		dst = append(dst, f.Exact...)
 	case f.Value == nil:
 		return append(dst, "NULL"...), nil
@@ -84,6 +86,8 @@ func (e *encoder) takesExact(c *column, f *dbsink.Field) bool {
 	switch {
 	case c.family == textFamily, c.family == bytesFamily:
 		return f.Value == nil
+	case c.kind == "bigint" && c.isUnsigned && cdc.IsUnsigned(f.Data, f.Exact):
+		return true
 	case e.Defers(f.Schema):
 		e.Count("coerced")
 		return false

@@ -29,8 +29,10 @@ type encoder struct {
 func (e encoder) appendField(dst []byte, c *column, f *dbsink.Field) (_ []byte, err error) {
 	start := len(dst)
 	e.isPhysical = e.storesPhysical(c, f.Schema)
+	e.Field = f
+	f.IsApproximate = f.Exact != nil && ((e.isPhysical && f.Value != nil) || e.dropsExact(c, f))
 	switch {
-	case f.Exact != nil && (!e.isPhysical || f.Value == nil) && !e.dropsExact(c, f):
+	case f.Exact != nil && !f.IsApproximate:
 		dst = append(dst, f.Exact...)
 		if c.isArray {
 			err = e.checkLiteral(c, f.Schema, f.Exact)
