@@ -122,7 +122,7 @@ func (db *database) describe(ctx context.Context, name dbsink.TableName) (*table
 		`SELECT index_name, column_name, sub_part FROM information_schema.statistics
 			WHERE %s AND non_unique = 0 ORDER BY index_name, seq_in_index`,
 	} {
-		rows, err := db.query(ctx,
+		rows, err := db.queryCatalog(ctx,
 			fmt.Sprintf(format, "table_schema = "+literal(name.Schema)+" AND table_name = "+literal(name.Table)))
 		if err != nil || (len(rows) == 0 && i < 2) {
 			return nil, err
