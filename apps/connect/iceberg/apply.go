@@ -151,7 +151,6 @@ func (t *target) prepareRow(ctx context.Context, c *change, later []connect.Reco
 		return misfit{err}
 	}
 	if !sh.isPartial {
-		t.session.status.inexact.Note(&t.session.task.Task, c.record)
 		return nil
 	}
 	return t.checkPartial(c)
@@ -244,7 +243,11 @@ func (t *target) apply(ctx context.Context, c *change) (err error) {
 		err = t.writer.Delete(sh.oldKey, false)
 	}
 	if c.writesRow() && !isOutdated {
+		t.noteInexactValues(c)
 		t.noteDeviations(c)
+	}
+	if sh.keys != nil && c.op != opTruncate && !isOutdated {
+		t.noteInexactKey(c)
 	}
 	m := t.session.newMark(r.From, r.Offset+1, r.Checksum)
 	if sh.keys != nil {

@@ -22,6 +22,8 @@ func TestColumns(t *testing.T) {
 		"ChosenLater": testTypesChosenLater, "Given": testGivenTypesStay, "Seconds": testEpochSeconds,
 		"IDsAsKeys": testIDsAsKeys, "Batch": testOneSchemaForABatch, "RenamedKey": testRenamedKey,
 		"Dropped": testDroppedColumn, "HalfPairs": testHalfPairs, "Compacted": testWideningAfterCompaction,
+		"InexactKeys": testInexactKeys, "InfiniteDates": testInfiniteDates, "Unsigned": testUnsignedNumbers,
+		"FixedUnsigned": testUnsignedInFixedColumns, "InexactPatch": testInexactBesideUnchanged,
 	} {
 		t.Run(name, func(t *testing.T) { test(newFixture(t, ice, strings.ToLower(name))) })
 	}

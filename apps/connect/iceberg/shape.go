@@ -121,6 +121,11 @@ func (s *shape) findColumns(schema *spec.Schema, names []string) (ids []int, err
 
 func (s *shape) readFields(c *change, keys, metadata []string) {
 	s.fields = c.appendFields(s.fields[:0], c.row)
+	c.event.EachExact(cdc.After, func(column string, text []byte) {
+		if f := s.findField(c, column); f != nil {
+			f.Exact = text
+		}
+	})
 	mayLack := keys != nil && (c.event.IsEvent || s.options.operationPath != nil || c.event.IsFlattened())
 	for i := 0; mayLack && i < len(s.fields); i++ {
 		f := &s.fields[i]
@@ -192,6 +197,7 @@ func (s *shape) define(c *change, later []connect.Record, partitioning string) (
 	if keys == nil {
 		keys = s.givenKeys
 	}
+	s.rules.Keys = keys
 	s.borrowFields(c, later, partitioning)
 	d.Properties = map[string]string{}
 	if !s.rules.CoercesValues && !s.options.isHeld {

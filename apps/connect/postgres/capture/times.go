@@ -12,9 +12,6 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// Debezium's numbers for infinite dates.
-const lastDay, firstDay = 2146033979, -2147472691
-
 // cutNumber returns the digits at the beginning of a text, and the rest after one separator.
 func cutNumber(text string) (n int, rest string) {
 	for i := range len(text) {
@@ -63,9 +60,9 @@ func (o *options) dateCodec() codec {
 		if t, isFinite := parseTime(text); isFinite {
 			return f.Convert(int32(t.Unix() / core.DaySeconds))
 		}
-		days := int32(firstDay)
+		days := int32(cdc.NegativeInfiniteDate)
 		if text == "infinity" {
-			days = lastDay
+			days = cdc.InfiniteDate
 		}
 		value, _ := f.Convert(days)
 		return value, false
