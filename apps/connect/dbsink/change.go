@@ -64,7 +64,7 @@ func (s *Sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	if err != nil {
 		return err
 	}
-	if sh.Op != OpInsert && s.options.keyMode != "kafka" && s.task.Partitions[record.From.Topic] > 1 {
+	if sh.Op != OpInsert && s.options.keyMode != "kafka" && s.task.OrderKeys != nil {
 		if _, err := s.task.OrderKeys(ctx, record.From.Topic); err != nil {
 			return err
 		}

@@ -23,7 +23,7 @@ func (t *target) admit(ctx context.Context, r *connect.Record) (err error) {
 	if t.shape.keys == nil {
 		return t.checkOverlap(r)
 	}
-	if task := t.session.task; !t.isOrdered && task.Partitions[r.From.Topic] > 1 {
+	if task := t.session.task; !t.isOrdered && task.OrderKeys != nil && task.Partitions[r.From.Topic] > 1 {
 		t.isOrdered, err = task.OrderKeys(ctx, r.From.Topic)
 	}
 	return err
