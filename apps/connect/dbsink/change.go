@@ -84,6 +84,8 @@ func (s *Sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	lines, e := s.filling.lines, s.options.NewEncoding()
 	e.IsCaptured = c.isCaptured
 	e.Counts = s.Counts
+	e.FollowsTypes = s.options.evolves && !s.options.behavior.keepsColumnTypes && !e.Rounds
+	e.keptFloats = d.table.keptFloats
 	if c.isCaptured {
 		e.record = record
 		e.Modes = e.Modes.in(&rows[0].Change)

@@ -119,6 +119,8 @@ type Table struct {
 	shapes    map[string]*Shape
 	// refusedTypes has the refusal for a column and a wider type. Each attempt locks the table.
 	refusedTypes map[[2]string]error
+	// keptFloats has the fields whose float columns could not be widened.
+	keptFloats map[string]bool
 }
 
 // Columns is the database's own part of a [Table]. It does not use the connection.

@@ -87,6 +87,8 @@ func runSuite(t *testing.T, db database) {
 		"edges": testEdgeValues, "widening": testWidening, "attributes": testWideningKeepsTheDefinition,
 		"tasks": testWideningByTwoTasks, "refusals": testRefusedWidening, "modes": testAssumedModes,
 		"keys": testInexactKeys, "hours": testKeysInARepeatedHour, "arrays": testInexactArrays,
+		"floats": testRetypedFloats, "keptFloats": testKeptFloats, "texts": testRetypedToText,
+		"advice": testAdviceKeepsRows,
 	} {
 		t.Run(name, func(t *testing.T) {
 			db.T = t

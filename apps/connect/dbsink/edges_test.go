@@ -19,7 +19,8 @@ type columns struct{ form, expression, types string }
 var postgresColumns = []columns{
 	{"", "v", "smallint;integer;bigint;oid;numeric;numeric(6,2);date;time;time(0);timetz;" +
 		"timestamp;timestamp(3);timestamptz;interval;interval(0);interval day;uuid;inet;cidr;point;tsrange"},
-	{"float", "v::float8", "real"}, {"double", "v", "double precision"},
+	{"float", "CASE pg_typeof(v) WHEN 'real'::regtype THEN v::float8::text ELSE v::text END", "real"},
+	{"double", "v", "double precision"},
 	{"", "v::int", "boolean"}, {"", "v::numeric", "money"}, {"bits", "v", "bit(10);varbit"},
 	{"text", "v", "text;varchar(3);name;xml;letter"}, {"padded", "v::text", "char(3)"},
 	{"hex", "encode(v, 'hex')", "bytea"}, {"json", "to_json(v)", "json;jsonb;hstore;numeric(6,2)[];text[]"},
@@ -28,7 +29,7 @@ var postgresColumns = []columns{
 var mysqlColumns = []columns{
 	{"", "v", "boolean;smallint;mediumint;int;int unsigned;bigint;bigint unsigned;decimal(6,2);decimal(65,30);" +
 		"double(5,1);date;time;time(6);datetime;datetime(6);timestamp(3) NULL"},
-	{"", "v + 0", "year"}, {"float", "v + 0e0", "float"}, {"double", "v", "double"},
+	{"", "v + 0", "year"}, {"float", "v + 0", "float"}, {"double", "v", "double"},
 	{"bits", "bin(v)", "bit(1);bit(10)"},
 	{"text", "v", "longtext;tinytext;varchar(3);text CHARACTER SET latin1;enum('a','b');set('a','b')"},
 	{"padded", "v", "char(3)"}, {"hex", "hex(v)", "longblob;varbinary(3);binary(3)"}, {"json", "v", "json"},

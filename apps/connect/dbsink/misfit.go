@@ -68,9 +68,20 @@ func (o *Options) mayWiden(m *Misfit, isCaptured bool) bool {
 		(!m.IsScaled || !isCaptured || m.Field.Schema != nil)
 }
 
-// makeFit widens the column that has refused a value, or returns a BadRecord. Like extendTable, it
-// commits first.
+// makeFit returns nil if a refused value is worth another attempt.
 func (s *Sink) makeFit(ctx context.Context, d *destination, reason error, isCaptured bool) error {
+	err := s.widenOrRefuse(ctx, d, reason, isCaptured)
+	m, isMisfit := errors.AsType[*Misfit](reason)
+	if _, isBad := err.(BadRecord); isBad && isMisfit && errors.Is(reason, errNearest) {
+		d.table.keptFloats[m.Field.Name] = true
+		return nil
+	}
+	return err
+}
+
+// widenOrRefuse widens the column that has refused a value, or returns a BadRecord. Like
+// extendTable, it commits first.
+func (s *Sink) widenOrRefuse(ctx context.Context, d *destination, reason error, isCaptured bool) error {
 	t := d.table
 	reason = fmt.Errorf("the table %s: %w", t.SQL, reason)
 	m, isMisfit := errors.AsType[*Misfit](reason)

@@ -67,7 +67,7 @@ func testWideningByTwoTasks(db database) {
 func testRefusedWidening(db database) {
 	const refusal = `the column "v"`
 	for column, value := range map[string]connect.Data{
-		"int": row(1, connect.String("v1.5")), "float(24)": row(1, decimal("0.123456789")),
+		"int": row(1, connect.String("v1.5")), "float(24)": row(1, bare("0.123456789")),
 		"decimal(4,2)": event(1, bare("1.255")), "date": row(1, connect.String("2024-02-29 10:00:00")),
 	} {
 		db.create(column)

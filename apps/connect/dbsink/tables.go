@@ -81,6 +81,7 @@ func (s *Sink) loadTable(ctx context.Context, d *destination) error {
 		s.reportEffects(t, known)
 		t.shapes = map[string]*Shape{}
 		t.refusedTypes = map[[2]string]error{}
+		t.keptFloats = map[string]bool{}
 		s.tables[t.Name] = t
 	}
 	d.table = s.tables[t.Name]

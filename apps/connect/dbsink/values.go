@@ -27,6 +27,8 @@ type Encoding struct {
 	HasUnits bool
 	// HasTimeSetting extends them to integers whose schema names no time.
 	HasTimeSetting bool
+	// FollowsTypes is set if the settings ask for columns that follow the types of their fields.
+	FollowsTypes bool
 	// Field, unless it is nil, is the field that is being written.
 	Field *Field
 
@@ -34,6 +36,8 @@ type Encoding struct {
 	isForeign bool
 	// record is set with IsCaptured.
 	record *connect.Record
+	// keptFloats belongs to the record's table.
+	keptFloats map[string]bool
 }
 
 // IsFromMySQL reports whether the record was captured from MySQL or MariaDB. Their booleans can be

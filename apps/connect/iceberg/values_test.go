@@ -54,7 +54,8 @@ type edgeColumn struct {
 
 func edgeColumns() []edgeColumn {
 	return []edgeColumn{
-		{`"boolean"`, edge{`"boolean"`, "true", ""}}, {`"int"`, edge{`"int32"`, "-2147483648", ""}},
+		{`"boolean"`, edge{`"boolean"`, "true", "true|1|1.0|1.00"}},
+		{`"int"`, edge{`"int32"`, "-2147483648", ""}},
 		{`"long"`, edge{`"int64"`, "9007199254740993", ""}}, {`"float"`, edge{`"float"`, "1.5", ""}},
 		{`"double"`, edge{`"double"`, "0.1", ""}}, {`"decimal(10, 2)"`, edge{decimalOf(2), "-1.25", ""}},
 		{`"date"`, edge{logical("int32", "Date"), "20516", "2026-03-04"}},

@@ -93,7 +93,20 @@ func (t *target) copyFiles(ctx context.Context, base *spec.Metadata, w *delta.Wi
 		if isNew {
 			c = withSchema(c, base, w.To)
 		}
-		return t.table.Commit(ctx, c)
+		if err := t.table.Commit(ctx, c); err != nil {
+			return err
+		}
+		t.logReplaced(w)
+		return nil
+	})
+}
+
+func (t *target) logReplaced(w *delta.Widening) {
+	w.To.Walk(func(f *spec.Field, name string, _ []int) {
+		if old := w.From.Find(name); old != nil && old.ID != f.ID {
+			t.session.task.Log.Info("replaced a column of an Iceberg table", "table", t.name, "column", name,
+				"from", old.Type.String(), "to", f.Type.String())
+		}
 	})
 }
 

@@ -126,6 +126,10 @@ func (b *Builder) set(parent *column, values []any, position int, f *Field) (err
 		if has && f.Value == nil && f.Schema == nil && !f.IsUnchanged && parent.parts[position].field != f.Name {
 			return nil // the column may belong to a field in another case
 		}
+		// The keys of a nested object can be data, such as IDs.
+		if _, isExact := parent.names.exact[f.Name]; has && !isExact && f.Schema == nil && parent != &b.root {
+			b.changes = append(b.changes, Change{Column: parent.path, Cause: "a key gets the case of its column"})
+		}
 	}
 	switch {
 	case !has && isEmpty(f.Value):
@@ -139,7 +143,7 @@ func (b *Builder) set(parent *column, values []any, position int, f *Field) (err
 	case f.IsUnchanged:
 		values[position] = Unchanged{}
 	case f.Exact != nil && b.TakesExact(f):
-		values[position], err = b.value(&parent.parts[position], unsignedDecimal(f.Value.(int64)))
+		values[position], err = b.value(&parent.parts[position], exactNumber(f))
 	default:
 		values[position], err = b.value(&parent.parts[position], f.Data)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/apps/connect/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/convert"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -37,6 +38,7 @@ var (
 	errEmpty     = &loss{"an empty text becomes null", everyColumn}
 	errSurrogate = &loss{"half of a surrogate pair becomes its escape", everyColumn}
 	errLastDigit = &loss{"the last digit of a double changes", everyColumn}
+	errNearest   = &loss{"the number becomes the nearest float", everyColumn}
 	errForm      = &loss{"the value gets another form", givenColumn}
 	errNanos     = &loss{"the time loses its nanoseconds", givenColumn}
 	errDigits    = &loss{"the number loses digits", chosenColumn}
@@ -70,14 +72,19 @@ func (b *Builder) acceptance(c *column, d connect.Data) acceptance {
 	return everyColumn
 }
 
+// mayFollow reports whether the sink can replace a column unasked for a value.
+func (b *Builder) mayFollow(c *column, d connect.Data) bool {
+	return b.acceptance(c, d) == everyColumn && b.rules.mayReplace(c.ID)
+}
+
 // accept notes a loss that the column takes, and returns any other error.
 func (b *Builder) accept(c *column, d connect.Data, err error) error {
 	l, isLoss := err.(*loss)
-	if !isLoss || l.acceptedBy > b.acceptance(c, d) {
+	if !isLoss || l.acceptedBy > b.acceptance(c, d) || (l == errNearest && b.mayFollow(c, d)) {
 		return err
 	}
 	_, isText := d.Value.(string)
-	canMerge := c.isKey && (l != errForm || isText)
+	canMerge := c.isKey && l != errNearest && (l != errForm || isText)
 	if l != errForm || !c.isChosen || canMerge {
 		b.changes = append(b.changes, Change{c.path, l.cause, canMerge})
 	}
@@ -90,7 +97,17 @@ func (b *Builder) primitive(c *column, d connect.Data) (any, error) {
 	if hasKind(d.Value, kind) && b.rules.timeKind(d.Schema) == spec.Unknown && c.Type.Check(d.Value) == nil {
 		return d.Value, nil
 	}
+	// MySQL's BOOLEAN is a number or a boolean, depending on the DDL that its capture has seen.
+	if isSet, isBool := d.Value.(bool); isBool && d.Schema != nil && isNumber(kind) {
+		d = connect.Data{Value: int64(0)}
+		if isSet {
+			d.Value = int64(1)
+		}
+	}
 	value, err := b.converted(c, d)
+	if err == nil && isFloat(kind) && cdc.ExceedsFloat(d, floatBits(kind)) {
+		err = errNearest
+	}
 	if err := b.accept(c, d, err); err != nil {
 		return nil, err
 	}
@@ -112,7 +129,7 @@ func (b *Builder) compareForms(c *column, d connect.Data, value any) error {
 	case from != spec.Unknown && !(hasDate(from) && hasDate(to)), isDecimal && isBytes(to):
 		return errMeaning
 	case from != spec.Unknown:
-		if from == spec.TimestampTZ && b.acceptance(c, d) == everyColumn && b.rules.mayReplace(c.ID) {
+		if from == spec.TimestampTZ && b.mayFollow(c, d) {
 			return errZone
 		}
 	case isTime(to), isText && isBytes(to):
@@ -127,7 +144,9 @@ func (b *Builder) compareForms(c *column, d connect.Data, value any) error {
 			return cmp.Or(err, error(errForm))
 		}
 	case to == spec.Boolean:
-		return errForm
+		if !b.rules.isTypedInteger(d) || !c.isInferred || b.mayFollow(c, d) {
+			return errForm
+		}
 	}
 	return nil
 }
@@ -139,8 +158,21 @@ func isCode(text string) bool {
 
 func isInteger(kind spec.Kind) bool { return kind == spec.Int || kind == spec.Long }
 
+func (r *Rules) isTypedInteger(d connect.Data) bool {
+	return d.Schema != nil && isInteger(r.outerType(d).Kind)
+}
+
+func isFloat(kind spec.Kind) bool { return kind == spec.Float || kind == spec.Double }
+
+func floatBits(kind spec.Kind) int {
+	if kind == spec.Float {
+		return 32
+	}
+	return 64
+}
+
 func isNumber(kind spec.Kind) bool {
-	return isInteger(kind) || kind == spec.Float || kind == spec.Double || kind == spec.Decimal
+	return isInteger(kind) || isFloat(kind) || kind == spec.Decimal
 }
 
 func hasDate(kind spec.Kind) bool {

@@ -128,6 +128,8 @@ func storedData(t *spec.Type, value any) connect.Data {
 	entries := connect.Map{}
 	switch kind := t.Kind; {
 	case value == nil:
+	case kind == spec.Boolean:
+		return connect.Data{Schema: &connect.Schema{Type: connect.TypeBoolean}, Value: value}
 	case isTime(kind):
 		return connect.Data{Schema: &storedTimes[kind], Value: value}
 	case kind == spec.Decimal && t.Scale != wideScale:

@@ -9,18 +9,27 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// TakesExact reports whether a top-level field is stored as the unsigned number of its exact text.
+// TakesExact reports whether a top-level field is stored as the number of its exact text. That is
+// an unsigned number, or a number such as 2 in MySQL's BOOLEAN.
 // A key keeps the negative number: that is unique too, and its earlier rows are found only by it.
 func (b *Builder) TakesExact(f *Field) bool {
 	position, has := b.root.names.find(f.Name)
-	if !has || b.rules.CoercesValues || !cdc.IsUnsigned(f.Data, f.Exact) {
+	if !has || b.rules.CoercesValues {
 		return false
 	}
 	c := &b.root.parts[position]
-	return !c.isKey && (c.Type.Kind != spec.Long || (!c.isChosen && b.rules.mayReplace(c.ID)))
+	if _, isBool := f.Value.(bool); isBool {
+		return f.Exact != nil && !c.isKey && isNumber(c.Type.Kind)
+	}
+	return cdc.IsUnsigned(f.Data, f.Exact) && !c.isKey &&
+		(c.Type.Kind != spec.Long || (!c.isChosen && b.rules.mayReplace(c.ID)))
 }
 
-func unsignedDecimal(bits int64) connect.Data {
+func exactNumber(f *Field) connect.Data {
+	bits, isUnsigned := f.Value.(int64)
+	if !isUnsigned {
+		return connect.Data{Value: connect.Number(f.Exact)}
+	}
 	return connect.Data{Schema: convert.DecimalSchema(0, true),
 		Value: binary.BigEndian.AppendUint64([]byte{0}, uint64(bits))}
 }

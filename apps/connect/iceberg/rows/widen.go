@@ -1,6 +1,7 @@
 package rows
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/troupe-broker/troupe/apps/connect/convert"
@@ -69,7 +70,8 @@ func (r *Rules) mayReplace(id int) bool { return r.Evolves && r.IsInferred && r.
 // refusal adds the remedy to the cause for which a column does not take a value.
 func (b *Builder) refusal(c *column, d connect.Data, cause error) error {
 	r, value := b.rules, b.rules.outerType(d)
-	if _, _, isDecimal := convert.Decimal(d); value.Kind == spec.String && (isDecimal || isLargeInteger(d.Value)) {
+	_, _, isDecimal := convert.Decimal(d)
+	if value.Kind == spec.String && (isDecimal || isLargeInteger(d.Value)) {
 		value = decimalType(wideScale)
 	}
 	err := fmt.Errorf("its column has the type %v, and %w", c.Type, cause)
@@ -82,6 +84,10 @@ func (b *Builder) refusal(c *column, d connect.Data, cause error) error {
 		return fmt.Errorf("%w: choose another type in %s", err, r.TypesSetting)
 	}
 	n := &NarrowError{Column: c.ID, To: wider(c.Type, value)}
+	from := c.Type.Kind
+	if (isDecimal && isFloat(from) && c.isInferred) || (from == spec.Boolean && r.isTypedInteger(d)) {
+		n.To = value
+	}
 	n.error = fmt.Errorf("%w: add %.200q to %s", err, c.path+":"+n.To.String(), r.TypesSetting)
 	switch {
 	case r.CoercesValues:
@@ -114,8 +120,13 @@ func (b *Builder) widen(from *spec.Type, to *column, value any) (_ any, err erro
 	if !isSame && value != nil {
 		b.changes = b.changes[:0]
 		value, err = b.value(to, storedData(from, value))
-		if len(b.changes) > 0 {
-			err = fmt.Errorf("in the column %.200q, %s", b.changes[0].Column, b.changes[0].Cause)
+		if n, isNarrow := errors.AsType[*NarrowError](err); isNarrow && to.isInferred && n.To.Kind == spec.Decimal {
+			n.IsAutomatic = true // a stored float needs a larger scale
+		}
+		for _, change := range b.changes {
+			if change.Cause != errNearest.cause { // only the user turns decimals into floats
+				return nil, fmt.Errorf("in the column %.200q, %s", change.Column, change.Cause)
+			}
 		}
 		return value, err
 	}

@@ -104,8 +104,10 @@ func (e *encoder) appendNumber(dst []byte, c *column, text []byte) ([]byte, erro
 		}
 		if f == 0 && reason == nil {
 			e.Count("rounded")
+		} else if reason == nil {
+			err = e.CheckNearest(e.Field.Data, c.floatBits(), e.isKey)
 		}
-		return strconv.AppendFloat(dst, f, 'e', -1, 64), nil
+		return strconv.AppendFloat(dst, f, 'e', -1, 64), err
 	}
 	if max(power, -power) > 2*precisionMax {
 		return append(dst, text...), e.checkRange(c, power < 0)

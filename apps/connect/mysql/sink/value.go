@@ -74,6 +74,9 @@ func (e *encoder) appendField(dst []byte, c *column, f *dbsink.Field) (_ []byte,
 	}
 	end := len(dst)
 	dst, err = e.appendLiteral(dst, c, dst[start:end:end])
+	if text, isText := f.Value.(string); isText && err == nil {
+		err = e.checkSpelling(c, text)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -11,18 +11,25 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/dbsink"
 	"github.com/troupe-broker/troupe/apps/connect/mysql"
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // widerTypes returns the types that keep each value of a column, narrowest first. A decimal can
 // trade whole digits for a larger scale, since a strict ALTER fails if a row needs them. A float
-// has no such type: as a double, its 0.1 would be 0.10000000149.
+// can be too small for a decimal, which [column.roundedSQL] finds.
 func (c *column) widerTypes(f *dbsink.Field) (all []*column) {
 	add := func(typeSQL string, size, scale int) {
 		kind, _, _ := strings.Cut(typeSQL, "(")
-		all = append(all, &column{typeSQL: typeSQL, kind: kind, family: c.family, collation: c.collation,
+		all = append(all, &column{typeSQL: typeSQL, kind: kind, family: familyOf(kind), collation: c.collation,
 			length: size, precision: size, scale: scale})
 	}
 	switch bits := c.integerBits(); {
+	case c.family == floatFamily && f.Schema != nil:
+		if f.Schema.Type == connect.TypeFloat64 {
+			add("double", 0, -1)
+		} else if f.Schema.Type != connect.TypeString && f.Schema.Type != connect.TypeFloat32 {
+			add(anyNumber, precisionMax, scaleMax)
+		}
 	case c.family == bitFamily:
 		add("bit(64)", bitsMax, 0)
 	case bits == 64 && c.isUnsigned: // the type decides what a negative number of an event means
@@ -73,13 +80,9 @@ func (e *encoder) misfit(t *table, c *column, f *dbsink.Field, reason error) err
 			break
 		}
 	}
-	advised := m.Wider
-	if !e.isKey && (advised == "" || f.Schema != nil) {
-		advised = ownType(f.Data, false)
-	}
-	isUnfit := dbsink.IsTooNarrow(reason) || errors.Is(reason, dbsink.ErrChanged) || errors.Is(reason, errNoNumber)
-	if isUnfit && advised != "" && advised != c.typeSQL && (f.Schema != nil || c.family != timeFamily) {
-		m.Remedy = fmt.Sprintf("if the source has changed its type, run ALTER TABLE %s MODIFY %s %s", t.SQL, c.sql, advised)
+	m.Remedy = e.retypeRemedy(t, c, m)
+	if c.family == floatFamily && !e.MayWidenFloat(e.isKey) {
+		m.Wider = ""
 	}
 	return m
 }
@@ -93,6 +96,11 @@ func (db *database) Widen(ctx context.Context, t *dbsink.Table, m *dbsink.Misfit
 		return false, cmp.Or(markRefusal(err), errors.New("another task is still altering the table"))
 	}
 	defer func() { err = cmp.Or(markRefusal(err), db.run(ctx, "DO RELEASE_LOCK("+lock+")")) }()
+	if query := t.Columns.(*table).column(m.Column).roundedSQL(t.SQL, m.Wider); query != "" {
+		if rows, err := db.query(ctx, query); err != nil || len(rows) > 0 {
+			return false, cmp.Or[error](err, dbsink.RefusedType{Reason: errors.New("a row would be rounded")})
+		}
+	}
 	row, err = db.queryRow(ctx, "SHOW CREATE TABLE "+t.SQL)
 	for line := range strings.Lines(row.Text(1)) {
 		name := mysql.Quote(m.Column) + " "

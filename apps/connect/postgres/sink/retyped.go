@@ -4,36 +4,29 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
-	"sync"
+	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/convert"
 	"github.com/troupe-broker/troupe/apps/connect/dbsink"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// spellings has the texts that a column gives back as they are, by its kind.
-var spellings = sync.OnceValue(func() map[string]*regexp.Regexp {
-	const whole, day, clock = `0|-?[1-9]\d*`, `\d{4}-\d\d-\d\d`, `\d\d:\d\d:\d\d(\.\d*[1-9])?`
-	const special = `|NaN|-?Infinity`
-	const float = whole + `|-?(0|[1-9]\d*)\.\d*[1-9]` + special
-	all := map[string]*regexp.Regexp{}
-	for kind, pattern := range map[string]string{
-		"int2": whole, "int4": whole, "int8": whole, "float4": float, "float8": float, "bool": "true|false",
-		"numeric": `-?(0|[1-9]\d*)(\.\d+)?|NAN` + special, "uuid": `[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`,
-		"date": day, "time": clock, "timestamp": day + " " + clock, "timestamptz": day + " " + clock + `\+00`,
-		"iso": `[+-]?\d{4,}-\d\d-\d\d([TZ].*)?|\d\d:\d\d.*|-?infinity`,
-	} {
-		all[kind] = regexp.MustCompile("^(" + pattern + ")$")
-	}
-	return all
-})
-
 func (c *column) isInteger() bool { return c.kind == "int2" || c.kind == "int4" || c.kind == "int8" }
 
 func (c *column) isNumber() bool {
-	return c.isInteger() || c.kind == "numeric" || c.kind == "float4" || c.kind == "float8"
+	return c.isInteger() || c.kind == "numeric" || c.floatBits() > 0
+}
+
+// floatBits returns 0 for a type that is no float.
+func (c *column) floatBits() int {
+	switch c.kind {
+	case "float4":
+		return 32
+	case "float8":
+		return 64
+	}
+	return 0
 }
 
 func isTimeType(kind string) bool {
@@ -50,8 +43,11 @@ func (e encoder) checkKind(c *column, d connect.Data, text []byte) error {
 	isRaw := isBytes && dbsink.LogicalName(d.Schema) == ""
 	switch {
 	case isText:
-		if !e.keepsText(c, d.Schema, given, text) || c.reinterprets(text) {
+		if !e.KeepsText(c.kind, d.Schema, given, text) || c.reinterprets(text) {
 			return e.Tolerate(d.Schema, dbsink.ErrChanged, e.isKey, false)
+		}
+		if e.IsSourceText(d.Schema, c.isNumber()) && c.mayRespell(given) {
+			e.Count("coerced")
 		}
 	case isRaw && c.reinterprets(text), c.isNetwork() && c.reinterprets(text):
 		return e.Tolerate(d.Schema, dbsink.ErrChanged, e.isKey, false)
@@ -74,6 +70,12 @@ func (e encoder) checkKind(c *column, d connect.Data, text []byte) error {
 	return nil
 }
 
+// mayRespell reports whether a column keeps the meaning of a text, but perhaps not its spelling.
+func (c *column) mayRespell(text string) bool {
+	scale, hasScale := c.scale()
+	return c.kind == "jsonb" || (c.kind == "numeric" && hasScale && !dbsink.HasScale(text, scale))
+}
+
 func (c *column) isNetwork() bool { return c.kind == "inet" || c.kind == "cidr" }
 
 // reinterprets reports whether a column would take a text for something else: 007 for the number 7,
@@ -93,25 +95,6 @@ func (c *column) reinterprets(text []byte) bool {
 	return false
 }
 
-func (e encoder) keepsText(c *column, s *connect.Schema, given string, text []byte) bool {
-	kind := c.kind
-	switch isTime := kind == "date" || kind == "time" || kind == "timestamp" || kind == "timestamptz"; {
-	case !e.IsCaptured, e.Rounds && s != nil:
-		return true
-	// A transform may have written it.
-	case isTime && (!e.IsEvent || dbsink.LogicalType(dbsink.LogicalName(s)) != ""):
-		return true
-	case isTime && s == nil:
-		kind = "iso"
-	case kind == "numeric" && given != string(text): // it was base64
-		return true
-	case kind == "uuid" && dbsink.LogicalType(dbsink.LogicalName(s)) == kind:
-		return true
-	}
-	spelling := spellings()[kind]
-	return spelling == nil || spelling.MatchString(given)
-}
-
 // retypeRemedy names the statement that makes a column fit a field, if there is one.
 func (e encoder) retypeRemedy(t *table, c *column, f *dbsink.Field, err error) string {
 	isChanged := errors.Is(err, dbsink.ErrChanged)
@@ -126,10 +109,45 @@ func (e encoder) retypeRemedy(t *table, c *column, f *dbsink.Field, err error) s
 		wider = c.kind
 	case wider == "bigint" && c.kind == "int8":
 		wider = "numeric"
+	default:
+		item := strings.TrimSuffix(wider, "[]")
+		wider = c.losslessType(item) + wider[len(item):]
 	}
 	if wider == c.kind && c.modifier < 0 || wider == c.typeSQL {
 		return ""
 	}
-	return fmt.Sprintf("if the source has changed its type, run ALTER TABLE %s ALTER %s TYPE %s, and if that needs USING, "+
-		"have the table read again afterwards: some rows can have their new values already", t.SQL, quote(c.name), wider)
+	remedy := "if the source has changed its type, run " + c.retypeSQL(t.SQL, wider)
+	if c.floatBits() > 0 {
+		return remedy + ", and if the status has counted rounded values, have the table read again"
+	}
+	return remedy + ", and if that needs USING, have the table read again afterwards: " +
+		"some rows can have their new values already"
+}
+
+// losslessType replaces a type to which PostgreSQL would round or cut the column's rows.
+func (c *column) losslessType(wanted string) string {
+	switch wanted {
+	case "smallint", "integer", "bigint":
+		if c.isNumber() && !c.isInteger() {
+			return "numeric"
+		}
+	case "real", "double precision":
+		if c.isNumber() && c.kind != "float4" {
+			return "numeric"
+		}
+	}
+	addsClock := c.kind == "date" && wanted == "timestamp"
+	if isTimeType(c.kind) && isTimeType(wanted) && wanted != c.kind && !addsClock {
+		return "text"
+	}
+	return wanted
+}
+
+// retypeSQL converts a float by its text, since a cast to numeric keeps only 6 or 15 digits.
+func (c *column) retypeSQL(table, wanted string) string {
+	sql := fmt.Sprintf("ALTER TABLE %s ALTER %s TYPE %s", table, quote(c.name), wanted)
+	if c.floatBits() > 0 && strings.HasPrefix(wanted, "numeric") {
+		sql += " USING " + quote(c.name) + "::text::" + wanted
+	}
+	return sql
 }

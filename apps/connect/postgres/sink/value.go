@@ -137,6 +137,9 @@ func (e encoder) appendItem(dst []byte, c *column, d connect.Data) ([]byte, erro
 		}
 		return dst, err
 	}
+	if bits := c.floatBits(); bits > 0 && c.checkFit(dst[start:]) == nil {
+		return dst, e.CheckNearest(d, bits, e.isKey)
+	}
 	return dst, e.checkValue(c, d.Schema, dst[start:])
 }
 

@@ -10,10 +10,19 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/postgres"
 )
 
-// widerKinds returns the types that hold each value of a column, narrowest first. A real has none:
-// as a double, its 0.1 would be 0.10000000149.
-func (c *column) widerKinds(f *dbsink.Field) []string {
+// widerKinds returns the types that hold each value of a column, narrowest first.
+func (e encoder) widerKinds(c *column, f *dbsink.Field) []string {
 	switch c.kind {
+	case "float4", "float8":
+		if !e.MayWidenFloat(e.isKey) {
+			return nil
+		}
+		switch strings.TrimSuffix(schemaType(f.Schema), "[]") {
+		case "double precision":
+			return []string{"float8"}
+		case "integer", "bigint", "numeric":
+			return []string{"numeric"}
+		}
 	case "int2", "int4", "int8":
 		all := []string{"int2", "int4", "int8", "numeric"}
 		return all[slices.Index(all, c.kind)+1:]
@@ -32,7 +41,8 @@ func (e encoder) misfit(t *table, c *column, f *dbsink.Field, reason error) erro
 	m := &dbsink.Misfit{Column: c.name, Type: c.typeSQL, Reason: reason, Field: f,
 		Remedy: e.retypeRemedy(t, c, f, reason)}
 	e.Counts = nil
-	for _, kind := range c.widerKinds(f) {
+	e.Field = f
+	for _, kind := range e.widerKinds(c, f) {
 		text, err := e.appendField(nil, &column{kind: kind, modifier: -1, isArray: c.isArray}, f)
 		if err != nil {
 			continue
@@ -71,7 +81,7 @@ func (db *database) Widen(ctx context.Context, t *dbsink.Table, m *dbsink.Misfit
 	if err != nil || len(rows) == 0 {
 		return false, cmp.Or(err, db.Rollback(ctx))
 	}
-	_, err = db.exec(ctx, "ALTER TABLE "+t.SQL+" ALTER "+quote(m.Column)+" TYPE "+m.Wider+rows[0][0]+"; COMMIT")
+	_, err = db.exec(ctx, t.Columns.(*table).byName[m.Column].retypeSQL(t.SQL, m.Wider)+rows[0][0]+"; COMMIT")
 	// These classes are about rights, dependent objects and the rows.
 	if code := postgres.SQLState(err); code != "" && slices.Contains([]string{"0A", "22", "23", "2B", "42"}, code[:2]) {
 		return false, cmp.Or[error](db.Rollback(ctx), dbsink.RefusedType{Reason: err})

@@ -1,0 +1,55 @@
+//go:build integration
+
+package iceberg
+
+import "fmt"
+
+func testRetypedFloats(f *fixture) {
+	price := edge{decimalOf(2), "19.99", ""}
+	old := map[int]edge{0: {`"float"`, "12345.67", ""}, 1: {`"double"`, "0.1", ""}, 2: {`"float"`, "1.2345", ""},
+		3: {`"float"`, "1.5", ""}, 4: {`"float"`, `"NaN"`, ""}}
+	f.open(stopping).write(edgeRecord(1, old)).
+		write(edgeRecord(2, map[int]edge{0: price, 1: price, 2: price, 3: {`"double"`, "19.99", ""}, 4: price}))
+	f.wantAll(`{"c0":"12345.67","c1":"0.10","c2":"1.234500000000000000","c3":1.5,"c4":"NaN","id":1}`,
+		`{"c0":"19.99","c1":"19.99","c2":"19.990000000000000000","c3":19.99,"c4":"19.99","id":2}`)
+	f.wantDetail("changed values", "")
+}
+
+func testFixedFloats(f *fixture) {
+	for i, setting := range []string{chosenTypes + "c0:double", evolveSetting + "=false",
+		"iceberg.tables.default-partition-by=c0", createPrefix + inferredProperty + "=false"} {
+		g := newFixture(f.T, f.ice, fmt.Sprint(f.namespace, i))
+		g.open(setting).write(exactRecord(1, edge{`"double"`, "0.1", ""})).
+			write(exactRecord(2, edge{decimalOf(2), "19.99", ""}), exactRecord(3, edge{decimalOf(2), "1.25", ""}))
+		g.want(`{"c0":0.1,"id":1}`, `{"c0":19.99,"id":2}`, `{"c0":1.25,"id":3}`)
+		g.wantDetail("changed values", "c0 (1: the number becomes the nearest float)")
+	}
+	f.open().write(exactRecord(1, edge{decimalOf(2), "19.99", ""}))
+	f.open(chosenTypes + "c0:double").write(`{"id":2}`)
+	f.want(`{"c0":19.99,"id":1}`, `{"c0":null,"id":2}`)
+}
+
+// testBooleansAndIntegers flips the type of MySQL's BOOLEAN both ways. The column c2 must stay.
+func testBooleansAndIntegers(f *fixture) {
+	yes, no, two := edge{`"boolean"`, "true", ""}, edge{`"boolean"`, "false", ""}, edge{`"int16"`, "2", ""}
+	zero := edge{`"int16"`, "0", ""}
+	f.open("iceberg.tables.default-partition-by=c2").write(edgeRecord(1, map[int]edge{0: two, 1: yes, 2: yes})).write(
+		edgeRecord(2, map[int]edge{0: yes, 1: zero, 2: zero}), edgeRecord(3, map[int]edge{0: no, 1: two, 2: no}))
+	f.wantAll(`{"c0":2,"c1":1,"c2":true,"id":1}`, `{"c0":1,"c1":0,"c2":false,"id":2}`,
+		`{"c0":0,"c1":2,"c2":false,"id":3}`)
+	f.open().write(exactRecord(4, edge{yes.kind, "true", "2"}))
+	f.same([]string{f.texts()["4"]["c0"]}, "2")
+	f.wantDetail("inexact columns", "")
+	f.wantDetail("changed values", "")
+}
+
+func testKeysInAnotherCase(f *fixture) {
+	f.open().write(`{"v":{"aB3x":1}}`, `{"V":{"aB3x":2}}`, `{"v":{"Ab3X":3}}`)
+	f.want(`{"v":{"aB3x":1}}`, `{"v":{"aB3x":2}}`, `{"v":{"aB3x":3}}`)
+	f.wantDetail("changed values", "1: keycase.t v (1: a key gets the case")
+}
+
+func testEarlierRowsAsTexts(f *fixture) {
+	f.open(stopping).write(`{"n":1.0,"v":{"a":1.10,"b":null,"c":[]}}`).write(`{"n":"x","v":"x"}`)
+	f.want(`{"n":"1","v":"{\"a\":1.1}"}`, `{"n":"x","v":"x"}`)
+}
