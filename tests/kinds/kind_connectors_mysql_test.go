@@ -65,6 +65,7 @@ func (c *mysqlCapture) create(ctx context.Context) (err error) {
 		"database.include.list": database, "topic.prefix": "mysql", "include.schema.changes": "false",
 		"value.converter": "JsonConverter", "value.converter.schemas.enable": "false", "transforms": "route",
 		"transforms.route.type": "RegexRouter", "transforms.route.regex": ".*items",
+		"snapshot.altered.tables":      "false", // or each rename would have all rows read again
 		"transforms.route.replacement": c.name})
 	if err != nil {
 		return err
