@@ -19,10 +19,12 @@ func newConnectState(verb, result, short string, change func(*client.Client, con
 		Example: "  troupe connect " + verb + " orders",
 	}, func(w workerCall, names []string) error {
 		return w.each(names, result, func(ctx context.Context, name string) error {
+			// A task that changes its state has no facts for a moment. The change reports any error.
+			status, _ := w.Status(ctx, name)
 			if err := change(w.Client, ctx, name); err != nil || verb == "resume" {
 				return err
 			}
-			if status, err := w.Status(ctx, name); err == nil && status.Facts["while stopped"] != "" {
+			if status.Facts["while stopped"] != "" {
 				printEscaped(w.command.ErrOrStderr(), "%s: %s\n", name, status.Facts["while stopped"])
 			}
 			return nil

@@ -51,6 +51,10 @@ func TestConnectDeleteShowsWhatStays(t *testing.T) {
 	expect("FAILED  0/1", "list")
 	expect(`ago: down\x1b[2J`, "status", "my orders")
 	expect("my orders: keep the keys", "stop", "my orders")
+	cluster.Await("the facts after the stop", func() bool {
+		status := cluster.Status("my orders")
+		return status.State == "STOPPED" && len(status.Facts) > 0
+	})
 	expect("slot: orders\\x1b[2J\n  while stopped: keep the keys\nTo remove that too", "delete", "my orders")
 	if removals.Load() != 0 {
 		t.Error("delete has removed the slot")
