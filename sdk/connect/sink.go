@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// ErrNoTopic is the error of a [SinkTask]'s ReadBacklog for a missing topic.
+// ErrNoTopic is the error of a task's ReadBacklog or ReadTopic for a missing topic.
 var ErrNoTopic = errors.New("there is no such topic")
 
 // Sink writes to another system. One goroutine calls its methods. After an error it is closed, and

@@ -77,6 +77,9 @@ type SourceTask struct {
 	// IsCompacted reports whether a topic is compacted, or would be if the task created it. Each of
 	// its records must then stand alone. The result can be a few seconds old.
 	IsCompacted func(ctx context.Context, topic string) (bool, error)
+	// ReadTopic visits the committed values in partition 0 of a topic from an offset on, and returns
+	// the next offset. An offset outside the log stands for its start. It can return [ErrNoTopic].
+	ReadTopic func(ctx context.Context, topic string, from int64, visit func(value []byte)) (int64, error)
 }
 
 // Position returns the committed position in a partition, nil if there is none. It searches all

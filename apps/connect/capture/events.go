@@ -40,6 +40,8 @@ type Events struct {
 	Records []connect.Record
 	// Bytes estimates their size.
 	Bytes int
+	// sync is nil without table.sync.
+	sync *Sync
 	// err is the first error of a decoder. No batch is flushed after it.
 	err error
 	// connector and prefix are strings for the field "source".

@@ -31,6 +31,13 @@ func (f *Feed) Send(ctx context.Context, e *Events, offsets []connect.Offset, on
 	if e.err != nil {
 		return e.err
 	}
+	if e.sync != nil {
+		own, err := e.sync.endBatch(ctx)
+		if err != nil {
+			return err
+		}
+		offsets = append(own, offsets...)
+	}
 	batch := connect.Batch{Records: e.Cut(), Offsets: offsets, Done: func(_ int, err error) {
 		if err == nil && onCommit != nil {
 			onCommit()

@@ -79,6 +79,23 @@ type Migration struct {
 	Changes []Change
 }
 
+// isHarmless reports whether a sink that knows the table's shape can apply the change in place.
+func (c Change) isHarmless() bool {
+	return c.Kind == ColumnKept || c.Kind == ColumnAdded || c.Kind == DefaultAdded
+}
+
+const notUnderstood = "its DDL was not understood"
+
+// Harm returns the cause for which a synced table needs a new generation, or "".
+func (m Migration) Harm() string {
+	for _, c := range m.Changes {
+		if !c.isHarmless() {
+			return cmp.Or(c.Cause, notUnderstood)
+		}
+	}
+	return ""
+}
+
 // Verdict is the decision about a migration. It is zero for a harmless migration.
 type Verdict struct {
 	ReadsAgain bool
@@ -92,7 +109,6 @@ func (o *Options) Judge(m Migration) (v Verdict) {
 	obstacle := o.obstacleToReading(m)
 	for _, c := range m.Changes {
 		switch c.Kind {
-		case ColumnKept, ColumnAdded:
 		case DefaultAdded:
 			filled = c.Cause
 		case RowsRemoved, KeyChanged:
@@ -104,7 +120,9 @@ func (o *Options) Judge(m Migration) (v Verdict) {
 				v.Notes = append(v.Notes, Note{Detail: tablestatus.MissingRows, Table: m.Table, Cause: c.Cause})
 			}
 		default:
-			altered = cmp.Or(c.Cause, "its DDL was not understood")
+			if !c.isHarmless() {
+				altered = cmp.Or(c.Cause, notUnderstood)
+			}
 		}
 	}
 	note := Note{Detail: AlteredColumns, Table: m.Table, Cause: cmp.Or(altered, filled), Outcome: ReadAgain}

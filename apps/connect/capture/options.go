@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/jdbc"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -76,6 +77,11 @@ func NewOptions(c connect.Config, qualifier string) (*Options, error) {
 	p.checkPrefix("topic.heartbeat.prefix", c.Text("topic.heartbeat.prefix"))
 	if err := o.Columns.Exclude.checkColumns(qualifier); err != nil {
 		p.refuse("column.exclude.list", "%v", err)
+	}
+	p.errs = append(p.errs, tablesync.Forbid(c, "message.key.columns", overridesSetting, "converters",
+		"snapshot.include.collection.list", "signal.data.collection", "provide.transaction.metadata=false"))
+	if mode := c.Text("snapshot.mode"); mode != "when_needed" {
+		p.errs = append(p.errs, tablesync.Forbid(c, "snapshot.mode=initial"))
 	}
 	return o, errors.Join(p.errs...)
 }

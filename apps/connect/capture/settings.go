@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -61,6 +62,9 @@ func filterSettings() []connect.Setting {
 
 func snapshotSettings() []connect.Setting {
 	return []connect.Setting{
+		tablesync.Setting(),
+		{Name: pauseSetting, Kind: connect.Integer, Default: "15000", Max: 3_600_000,
+			Doc: "The longest wait for further migrations before a synced table is read again."},
 		{Name: "snapshot.include.collection.list", Doc: "Expressions for each SCHEMA.TABLE that snapshot.mode applies to."},
 		{Name: overridesSetting, Kind: connect.List, Doc: "Each SCHEMA.TABLE whose snapshot is the result of a query."},
 		{Name: overridesSetting + ".*", Doc: "The query for a SCHEMA.TABLE."},

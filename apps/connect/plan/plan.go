@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -43,6 +44,8 @@ type Plan struct {
 
 	directories connect.Directories
 	ownTopics   []string
+	// requestTopic has the requests of synced tables.
+	requestTopic string
 	// pattern is topics.regex, or nil.
 	pattern *regexp.Regexp
 }
@@ -70,6 +73,8 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 	f.problems.add("", errors.Join(checkReferences(defined, used), checkReferences(nil, c.Defaults)))
 	p := &Plan{Connector: connector, Java: java, Name: settings["name"], Group: state.SinkGroup(settings), directories: c.Directories,
 		ownTopics: c.OwnTopics, Redact: redactor(slices.Concat(secrets, defaultSecrets, c.literalSecrets(settings), c.literalSecrets(c.Defaults)))}
+	p.requestTopic = tablesync.RequestTopic(c.Group)
+	f.problems.add("", tablesync.Imply(own, values, IsSink(connector), java != nil))
 	p.Config, err = java.NewConfig(own, values)
 	f.problems.add("", err)
 	f.problems.add("", checkName(p.Name))
@@ -172,7 +177,7 @@ func (p *Plan) checkSink(workers string) error {
 // Reads reports whether a sink reads a topic. An expression matches none that begins with two
 // underscores.
 func (p *Plan) Reads(topic string) bool {
-	if p.pattern != nil {
+	if p.pattern != nil && topic != p.requestTopic {
 		return p.pattern.MatchString(topic) && !strings.HasPrefix(topic, "__") && !slices.Contains(p.ownTopics, topic)
 	}
 	return slices.Contains(p.Config.List("topics"), topic)

@@ -22,6 +22,42 @@ func (u *run) readBacklog(ctx context.Context, topic, group string, visit func([
 	if err != nil || len(spans) == 0 {
 		return err
 	}
+	return u.readSpans(ctx, topic, spans, visit)
+}
+
+// readTopic is the function ReadTopic of a source's task.
+func (u *run) readTopic(ctx context.Context, topic string, from int64, visit func([]byte)) (int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	defer cancel()
+	ends, err := u.env.Cluster.Admin.ListCommittedOffsets(ctx, topic)
+	err = cmp.Or(err, ends.Error())
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return 0, connect.ErrNoTopic
+	}
+	end := ends[topic][0].Offset
+	if kerr.IsRetriable(err) {
+		return from, nil
+	}
+	if err != nil || end == from {
+		return from, err
+	}
+	starts, err := u.env.Cluster.Admin.ListStartOffsets(ctx, topic)
+	if err := cmp.Or(err, starts.Error()); err != nil {
+		return from, err
+	}
+	if start := starts[topic][0].Offset; from < start || from > end {
+		from = start
+	}
+	if from >= end {
+		return from, nil
+	}
+	return end, u.readSpans(ctx, topic, []logscan.Span{{Start: from, End: end}}, func(value []byte) error {
+		visit(value)
+		return nil
+	})
+}
+
+func (u *run) readSpans(ctx context.Context, topic string, spans []logscan.Span, visit func([]byte) error) error {
 	consumer, err := u.env.Cluster.NewKafka()
 	if err != nil {
 		return err

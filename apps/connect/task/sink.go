@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/level"
@@ -303,7 +304,7 @@ func (s *sinkRun) decodeFetched(p connect.Partition, at *place, in *kgo.Record) 
 }
 
 func (s *sinkRun) decodeRecord(in *kgo.Record, checksum uint32, at *place) error {
-	if in.Attrs.IsControl() {
+	if in.Attrs.IsControl() || isSyncMarker(in) && !tablesync.IsOn(s.plan.Config) {
 		return nil
 	}
 	if s.tracer != nil {
@@ -334,6 +335,11 @@ func (s *sinkRun) decodeRecord(in *kgo.Record, checksum uint32, at *place) error
 		return nil
 	}
 	return s.skip(s.work, in, failure)
+}
+
+func isSyncMarker(in *kgo.Record) bool {
+	return in.Value == nil &&
+		slices.ContainsFunc(in.Headers, func(h kgo.RecordHeader) bool { return h.Key == tablesync.MarkerHeader })
 }
 
 func (s *sinkRun) flush() error {
