@@ -26,6 +26,7 @@ type report struct {
 
 	mu     sync.Mutex
 	status state.Status
+	synced syncedTables
 	topics map[string]bool
 	// read has the places of a sink's last flush, before the sink has lowered them.
 	read connect.Checkpoints
@@ -35,6 +36,7 @@ func (r *report) update(change func(*state.Status)) {
 	r.mu.Lock()
 	before := r.status
 	change(&r.status)
+	r.synced.noteHalt(&r.status)
 	isNews := r.status.State != before.State || r.status.IsFinished != before.IsFinished
 	r.mu.Unlock()
 	if isNews {
@@ -47,6 +49,10 @@ func (r *report) snapshot() state.Status {
 	defer r.mu.Unlock()
 	s := r.status
 	s.Details = maps.Clone(s.Details)
+	if tables := r.synced.details(); len(tables) > 0 {
+		s.Details = maps.Clone(tables)
+		maps.Copy(s.Details, r.status.Details)
+	}
 	return s
 }
 
@@ -85,7 +91,8 @@ func (r *report) setDetail(name, value string) {
 			s.Details = map[string]string{}
 		}
 		delete(s.Details, name)
-		if value != "" && len(s.Details) < detailsMax {
+		isTable := r.synced.setDetail(name, value)
+		if !isTable && value != "" && len(s.Details) < detailsMax {
 			s.Details[name] = text.Clip(value, detailBytesMax)
 		}
 	})
@@ -115,10 +122,16 @@ func (r *report) count(records, skipped int) {
 }
 
 // keepLosses takes over what an earlier task has skipped or lost, so that a restart hides neither.
-// An operator clears the detail "lost" by a stop.
+// An operator clears the detail "lost" by a stop. A paused task also keeps its synced tables.
 func (r *report) keepLosses(earlier state.Status, target string) {
 	if lost := earlier.Details["lost"]; lost != "" && target != state.Stopped {
 		r.setDetail("lost", lost)
+	}
+	if target == state.Paused {
+		r.update(func(*state.Status) {
+			r.synced = syncedTables{}
+			r.synced.reported.Add(earlier.Details)
+		})
 	}
 	if earlier.Skipped == 0 {
 		return
