@@ -10,6 +10,7 @@ import (
 	"context"
 
 	"github.com/troupe-broker/troupe/apps/connect/jdbc"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -19,8 +20,8 @@ type Dialects []*Dialect
 // Connector returns the sink for some databases.
 func Connector(dialects ...*Dialect) *connect.Connector {
 	all := Dialects(dialects)
-	c := &connect.Connector{Class: confluentClass, Settings: settings(), OpenSink: all.open, Check: all.check,
-		Remove: all.remove}
+	c := &connect.Connector{Class: confluentClass, Settings: append(settings(), tablesync.Setting()),
+		OpenSink: all.openAny, Check: all.checkAny, Remove: all.remove}
 	var driverSettings []connect.Setting
 	for _, d := range all {
 		c.Aliases = append(c.Aliases, d.Classes...)

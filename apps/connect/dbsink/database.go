@@ -41,6 +41,8 @@ type Server struct {
 // Database is a connection on which every wait has a timeout. One goroutine uses it at a time.
 type Database interface {
 	Catalog
+	// Copies prepares the session for table.sync.
+	Copies() Copies
 	// Begin begins a transaction that a later owner of the offsets can find and end.
 	Begin(ctx context.Context, owner string) error
 	Commit(ctx context.Context) error

@@ -122,8 +122,7 @@ func (db *database) describe(ctx context.Context, name dbsink.TableName) (*table
 		`SELECT index_name, column_name, sub_part FROM information_schema.statistics
 			WHERE %s AND non_unique = 0 ORDER BY index_name, seq_in_index`,
 	} {
-		rows, err := db.queryCatalog(ctx,
-			fmt.Sprintf(format, "table_schema = "+literal(name.Schema)+" AND table_name = "+literal(name.Table)))
+		rows, err := db.queryCatalog(ctx, fmt.Sprintf(format, isTable(name)))
 		if err != nil || (len(rows) == 0 && i < 2) {
 			return nil, err
 		}
@@ -149,14 +148,24 @@ func (db *database) describe(ctx context.Context, name dbsink.TableName) (*table
 	return t, nil
 }
 
+// isTable returns the condition for a table's rows in information_schema.
+func isTable(name dbsink.TableName) string {
+	return "table_schema = " + literal(name.Schema) + " AND table_name = " + literal(name.Table)
+}
+
 func (t *table) addDefinition(rows []mysql.Row) {
+	t.Definition = append(t.Definition, textsOf(rows)...)
+}
+
+func textsOf(rows []mysql.Row) (all [][]string) {
 	for _, row := range rows {
 		texts := make([]string, len(row))
 		for i := range row {
 			texts[i] = row.Text(i)
 		}
-		t.Definition = append(t.Definition, texts)
+		all = append(all, texts)
 	}
+	return all
 }
 
 func (t *table) addColumn(row mysql.Row) {

@@ -1,0 +1,87 @@
+package dbsink
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// syncState is the row of a copy in troupe_sync_state.
+type syncState struct {
+	tablesync.State
+	// Owned has the columns that the sink has given the published table. Any other is the user's.
+	Owned []string `json:"owned"`
+
+	// version counts the writes of the row, which fences other tasks. It is 0 without a row.
+	version int64
+}
+
+var errOtherWriter = errors.New("another task writes to its copy")
+
+func (s *syncTarget) loadState(ctx context.Context, id string) (state syncState, err error) {
+	rows, err := s.sql.Query(ctx, fmt.Sprintf("SELECT version, state FROM %s WHERE id = '%s'",
+		s.sql.Quote(s.stateTable()), id))
+	if s.sql.Classify(err) == Missing {
+		return state, nil
+	}
+	if err != nil || len(rows) == 0 {
+		return state, err
+	}
+	if json.Unmarshal([]byte(rows[0][1]), &state) != nil || state.Shape == nil {
+		state = syncState{} // the table is read again
+	}
+	state.version, err = strconv.ParseInt(rows[0][0], 10, 64)
+	return state, err
+}
+
+func (s *syncTarget) createStateTable(ctx context.Context) error {
+	text := s.sql.ColumnType(&tablesync.Column{Schema: &connect.Schema{Type: connect.TypeString}}, &tablesync.Shape{})
+	return s.sql.Create(ctx, s.stateTable(),
+		fmt.Sprintf("id varchar(20) PRIMARY KEY, name %s, version bigint NOT NULL, state %[1]s", text),
+		"The progress of Troupe's table sync.")
+}
+
+// store runs work, unless it is nil, and stores a state in the same transaction.
+func (c *syncCopy) store(ctx context.Context, state tablesync.State, owned []string, work func() error) error {
+	s, next := c.target, syncState{State: state, Owned: owned, version: c.stored.version + 1}
+	encoded, err := json.Marshal(next)
+	if err != nil {
+		return err
+	}
+	table, literal := s.sql.Quote(s.stateTable()), s.sql.Literal(string(encoded))
+	sql := fmt.Sprintf("UPDATE %s SET version = version + 1, state = %s WHERE id = '%s' AND version = %d",
+		table, literal, c.id, c.stored.version)
+	if c.stored.version == 0 {
+		sql = fmt.Sprintf("INSERT INTO %s VALUES ('%s', %s, 1, %s)", table, c.id, s.sql.Literal(c.name.String()), literal)
+	}
+	err = s.transact(ctx, func() error {
+		if work != nil {
+			if err := work(); err != nil {
+				return err
+			}
+		}
+		ctx, cancel := context.WithTimeout(ctx, s.options.Timeout)
+		defer cancel()
+		switch changed, err := s.sql.Exec(ctx, sql); {
+		case err != nil: // it is not wrapped, since it concerns all tables
+			return fmt.Errorf("writing to %s: %v", table, err)
+		case changed != 1:
+			return errOtherWriter
+		}
+		return nil
+	})
+	if err == nil {
+		c.stored = next
+	}
+	return err
+}
+
+// fence fails if another task has got further. It comes before DDL, which MySQL cannot undo.
+func (c *syncCopy) fence(ctx context.Context) error {
+	return c.store(ctx, c.stored.State, c.stored.Owned, nil)
+}
