@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/datafile"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/delta"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/table"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -28,11 +29,18 @@ func Connector() *connect.Connector {
 		Aliases:  []string{"IcebergSink"},
 		Java:     javaClasses(),
 		Settings: settings(),
-		OpenSink: open,
+		OpenSink: openSink,
 		Check:    check,
 
 		IsLossless: true,
 	}
+}
+
+func openSink(ctx context.Context, t *connect.SinkTask) (connect.Sink, error) {
+	if tablesync.IsOn(t.Config) {
+		return openSync(ctx, t)
+	}
+	return open(ctx, t)
 }
 
 // check accepts a missing table, which may still come.
@@ -40,6 +48,7 @@ func check(ctx context.Context, t *connect.Task) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	o, wrong := newOptions(t.Config)
+	wrong = errors.Join(wrong, checkSync(t.Config))
 	c, err := catalog.Open(t)
 	if err != nil {
 		return errors.Join(wrong, err)
@@ -57,7 +66,7 @@ func check(ctx context.Context, t *connect.Task) error {
 		}
 	}
 	names := o.tables
-	if o.followsTopics() && t.Config.Text("transforms") == "" {
+	if o.followsTopics() && t.Config.Text("transforms") == "" && !tablesync.IsOn(t.Config) {
 		for _, topic := range t.Config.List("topics") {
 			names = append(names, o.topicTable(topic))
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/catalog"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -80,5 +81,6 @@ func settings() []connect.Setting {
 		flag(controlCheckSetting, "true", "Continues after Apache's sink only if that has completed its last commit."),
 		flag(renameCheckSetting, "true", "Refuses to append records that the table has from a connector of another name."),
 		flag(maintainSetting, "true", "Merges small files, expires snapshots, and deletes the sink's unused files."),
+		tablesync.Setting(),
 	}, catalog.Settings())
 }

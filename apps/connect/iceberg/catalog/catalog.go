@@ -24,6 +24,7 @@ var (
 	ErrNotFound = errors.New("the table does not exist")
 	ErrExists   = errors.New("the table exists")
 	ErrConflict = errors.New("another commit came first")
+	ErrRefused  = errors.New("the catalog refuses the request")
 	ErrUnknown  = errors.New("the outcome of the commit is unknown")
 )
 

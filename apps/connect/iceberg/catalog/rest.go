@@ -149,7 +149,7 @@ func (c *rest) explain(r response) error {
 	case r.status == http.StatusForbidden:
 		return invalid(c.login.property, "the catalog denies access with %s", r)
 	}
-	return fmt.Errorf("the catalog refuses the request with %s", r)
+	return fmt.Errorf("%w with %s", ErrRefused, r)
 }
 
 // explainChange returns the error for the outcome of a change, or nil. conflict is that for 409.

@@ -71,7 +71,9 @@ type Widening struct {
 	Table    *table.Table
 	From, To *spec.Schema
 	// Builder makes the rows of To.
-	Builder *rows.Builder
+	Builder interface {
+		Widen(from *spec.Schema, row []any) error
+	}
 	// IsForced also copies a large table, and the files of other writers.
 	IsForced bool
 	// copies has the written files by the paths of their originals.

@@ -46,7 +46,7 @@ type schemaRemover struct {
 func (r *schemaRemover) run(ctx context.Context, t *table.Table, _ time.Time) (hasMore bool, err error) {
 	m := t.Metadata()
 	ids := unusedSchemas(m)
-	if p, _ := policyOf(t); r.isOff || !p.collects || len(ids) < expiredMin {
+	if p, _ := policyOf(t); r.isOff || t.IsAside() || !p.collects || len(ids) < expiredMin {
 		return false, nil
 	}
 	err = t.Commit(ctx, table.Change{Updates: []spec.Update{spec.RemoveSchemas(ids)},

@@ -155,13 +155,45 @@ func (m *Metadata) UnmarshalJSON(data []byte) error {
 }
 
 // Schema returns the current schema.
-func (m *Metadata) Schema() *Schema {
+func (m *Metadata) Schema() *Schema { return m.SchemaByID(m.CurrentSchemaID) }
+
+// SchemaByID returns a schema, or nil.
+func (m *Metadata) SchemaByID(id int) *Schema {
 	for _, s := range m.Schemas {
-		if s.ID == m.CurrentSchemaID {
+		if s.ID == id {
 			return s
 		}
 	}
 	return nil
+}
+
+// WithSchemaOf returns a view in which a snapshot's schema is current, if the table has both.
+func (m *Metadata) WithSchemaOf(s *Snapshot) *Metadata {
+	if s == nil || s.SchemaID == nil || m.SchemaByID(*s.SchemaID) == nil {
+		return m
+	}
+	view := *m
+	view.CurrentSchemaID = *s.SchemaID
+	return &view
+}
+
+// LayoutColumns returns the IDs of the columns by which new rows are partitioned or sorted.
+func (m *Metadata) LayoutColumns() (ids []int) {
+	var orders []struct {
+		ID     json.Number `json:"order-id"`
+		Fields []PartitionField
+	}
+	_ = json.Unmarshal(m.other["sort-orders"], &orders) // a table need not have any
+	fields := m.Spec().Fields
+	for _, order := range orders {
+		if string(order.ID) == string(m.other["default-sort-order-id"]) {
+			fields = slices.Concat(fields, order.Fields)
+		}
+	}
+	for _, f := range fields {
+		ids = append(ids, f.SourceID)
+	}
+	return ids
 }
 
 // Spec returns the partition spec for new rows.

@@ -30,6 +30,8 @@ type Change struct {
 	// SchemaID is that of the snapshot, or nil for the current one.
 	SchemaID *int
 	Added    []spec.DataFile
+	// IsRoot gives the snapshot no parent, and so no earlier files.
+	IsRoot bool
 	// Removed has the paths of live files.
 	Removed []string
 	// Summary is added to that of the snapshot, and Properties to those of the table.
@@ -96,6 +98,7 @@ func isSmall(m spec.ManifestFile) bool { return m.AddedFiles+m.ExistingFiles < m
 // draft is a snapshot that is being written.
 type draft struct {
 	snapshot  *spec.Snapshot
+	parent    *spec.Snapshot
 	manifests []spec.ManifestFile
 	// entries still need a manifest.
 	entries map[manifestKind][]spec.Entry
@@ -115,10 +118,11 @@ func (t *Table) newDraft(c Change) *draft {
 	if s.ID == 0 {
 		s.ID = NewSnapshotID()
 	}
-	if parent := t.Snapshot(); parent != nil {
+	d := &draft{snapshot: s, entries: map[manifestKind][]spec.Entry{}, unwanted: map[string]bool{}}
+	if parent := t.Snapshot(); parent != nil && !c.IsRoot {
+		d.parent = parent
 		s.ParentID = parent.ID
 	}
-	d := &draft{snapshot: s, entries: map[manifestKind][]spec.Entry{}, unwanted: map[string]bool{}}
 	for _, path := range c.Removed {
 		d.unwanted[path] = true
 	}
@@ -137,12 +141,12 @@ func (d *draft) write(ctx context.Context, t *Table, c Change) error {
 	if len(d.unwanted) > 0 {
 		return fmt.Errorf("%d files to remove are not in the table: %w", len(d.unwanted), catalog.ErrConflict)
 	}
-	d.snapshot.Summary = spec.Summarize(c.Operation, t.Snapshot(), c.Added, d.removed)
+	d.snapshot.Summary = spec.Summarize(c.Operation, d.parent, c.Added, d.removed)
 	maps.Copy(d.snapshot.Summary, c.Summary)
 	for _, all := range d.entries {
 		for entries := range slices.Chunk(all, manifestEntriesMax) {
 			path := t.MetadataDirectory() + "/" + t.newName(".avro")
-			data, manifest, err := spec.EncodeManifest(t.Metadata(), d.snapshot, path, entries)
+			data, manifest, err := spec.EncodeManifest(t.Metadata().WithSchemaOf(d.snapshot), d.snapshot, path, entries)
 			if err != nil {
 				return err
 			}
@@ -163,7 +167,7 @@ func (d *draft) write(ctx context.Context, t *Table, c Change) error {
 // small ones if there are many.
 func (d *draft) inherit(ctx context.Context, t *Table) error {
 	const mergedMax = 64 // bounds the work of one commit
-	manifests, err := t.Manifests(ctx, t.Snapshot())
+	manifests, err := t.Manifests(ctx, d.parent)
 	if err != nil {
 		return err
 	}

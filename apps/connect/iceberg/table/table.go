@@ -39,6 +39,8 @@ type Table struct {
 	// prefix begins the names of the writer's files. Tables that share a directory have others.
 	prefix string
 	cache  cache
+	// aside is the branch of [Table.StepAside], or empty.
+	aside string
 }
 
 // Open loads a table. It fails for one that cannot be written.
@@ -87,13 +89,25 @@ func (t *Table) adopt(loaded *catalog.Table) error {
 func (t *Table) Name() catalog.Name { return t.name }
 
 // Metadata returns the loaded version.
-func (t *Table) Metadata() *spec.Metadata { return t.loaded.Metadata }
+func (t *Table) Metadata() *spec.Metadata {
+	if t.IsAside() {
+		return t.loaded.Metadata.WithSchemaOf(t.loaded.Metadata.Head(t.aside))
+	}
+	return t.loaded.Metadata
+}
+
+// StepAside moves to a branch with columns of its own: [Table.Metadata] then shows the schema of
+// that branch's head as the current schema. An empty name returns to the branch of the options.
+func (t *Table) StepAside(branch string) { t.aside = branch }
+
+// IsAside reports whether the table is on a branch of [Table.StepAside].
+func (t *Table) IsAside() bool { return t.aside != "" }
 
 // IO returns the store of the table's files.
 func (t *Table) IO() fileio.IO { return t.loaded.IO }
 
 // Branch returns the name of the branch.
-func (t *Table) Branch() string { return t.options.Branch }
+func (t *Table) Branch() string { return cmp.Or(t.aside, t.options.Branch) }
 
 // Snapshot returns the head of the branch, or nil. A new branch begins at the main one.
 func (t *Table) Snapshot() *spec.Snapshot {
