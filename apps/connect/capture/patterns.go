@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -116,7 +117,7 @@ func (p *parser) patterns(setting string) Patterns { return p.compile(setting, p
 
 func (p *parser) filter(of string) Filter {
 	f := Filter{p.patterns(of + ".include.list"), p.patterns(of + ".exclude.list")}
-	if f.Include != nil && f.Exclude != nil {
+	if f.Include != nil && f.Exclude != nil && !tablesync.IsOn(p.Config) {
 		p.refuse(of+".exclude.list", "it cannot be used with %s.include.list: remove one", of)
 	}
 	return f

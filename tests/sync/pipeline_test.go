@@ -1,0 +1,131 @@
+//go:build integration
+
+package sync
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
+	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
+)
+
+const patience = time.Minute
+
+func sourceSettings(d *database, more ...string) []string {
+	return slices.Concat(d.source, []string{"name=source", "topic.prefix=shop", "table.sync=true",
+		"table.sync.pause.ms=200"}, more)
+}
+
+func sinkSettings(d *database, more ...string) []string {
+	return slices.Concat(d.sink, []string{"name=" + d.product, `topics.regex=shop\..*`, "table.sync=true"}, more)
+}
+
+// runner is a "troupe connect run" that a test can kill.
+type runner struct {
+	t       *testing.T
+	args    []string
+	log     *os.File
+	running *exec.Cmd
+}
+
+func newRunner(t *testing.T, brokers string, connectors ...[]string) *runner {
+	dir := t.TempDir()
+	log, err := os.Create(filepath.Join(dir, "log"))
+	must(t, err)
+	r := &runner{t: t, log: log, args: []string{"connect", "run", "-b", brokers, "--allow-dir", filepath.Dir(dir)}}
+	for i, settings := range connectors {
+		content, err := json.Marshal(connecttest.Settings(settings...))
+		must(t, err)
+		r.args = append(r.args, filepath.Join(dir, fmt.Sprint(i, ".json")))
+		must(t, os.WriteFile(r.args[len(r.args)-1], content, 0o600))
+	}
+	t.Cleanup(func() {
+		r.kill()
+		log.Close()
+	})
+	return r
+}
+
+func (r *runner) start() {
+	if r.running == nil {
+		r.running = broker.Command(r.t, r.args...)
+		r.running.Stdout = r.log
+		r.running.Stderr = r.log
+		must(r.t, r.running.Start())
+	}
+}
+
+func (r *runner) signal(s os.Signal) error {
+	process := r.running
+	r.running = nil
+	if process == nil {
+		return nil
+	}
+	_ = process.Process.Signal(s) // Wait reports an earlier end
+	return process.Wait()
+}
+
+func (r *runner) kill() { _ = r.signal(os.Kill) } // the error is the signal
+
+func (r *runner) output() string {
+	output, _ := os.ReadFile(r.log.Name())
+	return string(output[max(len(output)-3000, 0):])
+}
+
+// pipeline syncs a source to some targets, in two processes.
+type pipeline struct {
+	t              *testing.T
+	source         *database
+	targets        []*database
+	capture, sinks *runner
+}
+
+func newPipeline(t *testing.T, source *database, targets ...*database) *pipeline {
+	brokers := strings.Join(embed.Start(t).Addrs(), ",")
+	var sinks [][]string
+	for _, d := range targets {
+		sinks = append(sinks, sinkSettings(d))
+	}
+	return &pipeline{t, source, targets, newRunner(t, brokers, sourceSettings(source)), newRunner(t, brokers, sinks...)}
+}
+
+func (p *pipeline) start() {
+	p.capture.start()
+	p.sinks.start()
+}
+
+func (p *pipeline) explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w\nsource:\n%s\nsinks:\n%s", err, p.capture.output(), p.sinks.output())
+}
+
+func (p *pipeline) awaitEqual(limit time.Duration) error {
+	p.start()
+	return p.explain(wait.Poll(limit, func() error { return compareAll(p.t, p.source, p.targets...) }))
+}
+
+// finish fails if a task or a table is stopped, or if a target has not stayed equal.
+func (p *pipeline) finish(limit time.Duration) error {
+	p.source.run(p.t, "CREATE TABLE zz_last (id int PRIMARY KEY); INSERT INTO zz_last VALUES (1)")
+	if err := p.awaitEqual(limit); err != nil {
+		return err
+	}
+	for _, r := range []*runner{p.capture, p.sinks} {
+		if err := r.signal(os.Interrupt); err != nil {
+			return p.explain(err)
+		}
+	}
+	return p.explain(compareAll(p.t, p.source, p.targets...))
+}
