@@ -10,10 +10,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/go-mysql-org/go-mysql/replication"
+
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/binlog"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
 )
+
+var errPartialJSON = errors.New("it has only parts of JSON values: binlog_row_value_options must be " +
+	"empty in every session")
 
 // mappedTable is the table of a table map.
 type mappedTable struct {
@@ -26,6 +31,9 @@ type mappedTable struct {
 	layout binlog.Layout
 	// oldRow and newRow are buffers.
 	oldRow, newRow []core.Cell
+	// definition and logged are set by the sync, which also reads rows of tables without events.
+	definition *schema.Table
+	logged     *replication.TableMapEvent
 }
 
 func (s *source) mapTable(e *binlog.Event) (err error) {
@@ -72,19 +80,20 @@ func (s *source) applyRows(ctx context.Context, e *binlog.Event, kind binlog.Kin
 		return nil
 	case m == nil:
 		return &undecodable{cause: errors.New("the binlog has rows without a table map")}
-	case m.isCaptured && m.table == nil && s.snapshots.leavesToSnapshot(m.name):
+	case s.syncer != nil:
+		if isAdmitted, err := s.syncer.admitRows(m, e, kind); !isAdmitted {
+			return err
+		}
+	case !m.isCaptured, m.table == nil && s.snapshots.leavesToSnapshot(m.name):
 		return nil
-	case m.isCaptured && m.table == nil:
-		if err := s.describe(ctx, m); err != nil {
+	case m.table == nil:
+		if err := s.describe(ctx, m); err != nil || !m.isCaptured {
 			return err
 		}
 	}
-	if !m.isCaptured {
-		return nil
-	}
 	images, err := m.layout.Images(e)
 	if kind == binlog.PartialUpdate {
-		err = errors.New("it has only parts of JSON values: binlog_row_value_options must be empty in every session")
+		err = errPartialJSON
 	}
 	if err != nil {
 		return &undecodable{m.name, err}

@@ -11,6 +11,7 @@ import (
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/mysql"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -29,6 +30,19 @@ type checker struct {
 	// grants are the statements that give the user what it lacks.
 	grants []string
 	errs   []error
+	// hasSynced is set once table.sync has begun. A table's fault then stops only that table.
+	hasSynced bool
+}
+
+func newChecker(ctx context.Context, o *options, db *mysql.Conn) (*checker, error) {
+	row, err := db.QueryRow(ctx, "SELECT CURRENT_USER()")
+	if err != nil {
+		return nil, err
+	}
+	user := row.Text(0)
+	at := max(strings.LastIndexByte(user, '@'), 0)
+	return &checker{options: o, db: db,
+		account: mysql.Quote(user[:at]) + "@" + mysql.Quote(strings.TrimPrefix(user[at:], "@"))}, nil
 }
 
 func check(ctx context.Context, t *connect.Task) error {
@@ -41,14 +55,14 @@ func check(ctx context.Context, t *connect.Task) error {
 		return err
 	}
 	defer db.Close()
-	row, err := db.QueryRow(ctx, "SELECT CURRENT_USER()")
+	c, err := newChecker(ctx, o, db)
 	if err != nil {
 		return err
 	}
-	user := row.Text(0)
-	at := max(strings.LastIndexByte(user, '@'), 0)
-	c := &checker{options: o, db: db,
-		account: mysql.Quote(user[:at]) + "@" + mysql.Quote(strings.TrimPrefix(user[at:], "@"))}
+	if o.syncsTables {
+		c.errs = append(c.errs, tablesync.CheckLevel(t))
+		c.hasSynced = t.FindPositions != nil && len(t.FindPositions("table_sync", syncVersion)[t.Name]) > 0
+	}
 	err = cmp.Or(db.ExecAll(ctx, "SET lock_wait_timeout = 1"), c.checkServer(ctx), c.checkTables(ctx))
 	if errors.Is(staleIfBusy(err), errStale) {
 		err = connect.Unavailable(err)
@@ -73,8 +87,9 @@ func (c *checker) refuse(setting, format string, args ...any) {
 
 // needs takes the result of trying a privilege, and reports whether it is missing.
 func (c *checker) needs(err error, privilege, on string) bool {
-	if mysql.IsDenied(err) {
-		c.grants = append(c.grants, fmt.Sprintf("GRANT %s ON %s TO %s", privilege, on, c.account))
+	grant := fmt.Sprintf("GRANT %s ON %s TO %s", privilege, on, c.account)
+	if mysql.IsDenied(err) && !slices.Contains(c.grants, grant) {
+		c.grants = append(c.grants, grant)
 	}
 	return mysql.IsDenied(err)
 }
@@ -85,6 +100,9 @@ func (c *checker) checkServer(ctx context.Context) error {
 		return err
 	}
 	c.errs = append(c.errs, v.faults()...)
+	if c.syncsTables && v.omitsReplicated() {
+		c.refuse("database.hostname", replicaRemedy)
+	}
 	if v["server_id"] == fmt.Sprint(c.readerID) && !c.behavior.acceptsFaultyTables {
 		c.refuse("database.server.id", "that is the server's own ID: choose another, or remove the setting")
 	}
@@ -100,6 +118,9 @@ func (c *checker) checkServer(ctx context.Context) error {
 }
 
 func (c *checker) checkTables(ctx context.Context) error {
+	if c.hasSynced {
+		return nil
+	}
 	dialect, err := schema.ReadServer(schema.On(ctx, c.db))
 	if err != nil {
 		return err
@@ -115,6 +136,9 @@ func (c *checker) checkTables(ctx context.Context) error {
 		return !c.captures(t.Name) || t.IsSequence
 	})
 	c.checkNamed(ctx, tables)
+	if c.syncsTables {
+		return c.checkSynced(ctx, &definitions{options: c.options, history: history, dialect: dialect})
+	}
 	for i, t := range tables {
 		if i == 0 || tables[i-1].Name.Database != t.Name.Database {
 			c.checkLogged(ctx, t.Name.Database)
@@ -185,10 +209,14 @@ func (c *checker) checkCompressed(ctx context.Context, database string) {
 	}
 	for _, row := range rows {
 		if name := (schema.Name{Database: database, Table: row.Text(0)}); c.captures(name) {
-			c.refuse("table.include.list", "the column %s.%s is COMPRESSED, which is not supported: "+
-				"alter it, or leave the table out", name, row.Text(1))
+			c.refuseCompressed(name, row.Text(1))
 		}
 	}
+}
+
+func (c *checker) refuseCompressed(table schema.Name, column string) {
+	c.refuse("table.include.list", "the column %s.%s is COMPRESSED, which is not supported: "+
+		"alter it, or leave the table out", table, column)
 }
 
 // checkLocks asks for a way to lock the tables of a database. MariaDB needs none.

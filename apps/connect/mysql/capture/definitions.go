@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/mysql"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/binlog"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
@@ -35,6 +36,8 @@ type definitions struct {
 	hasStrictKeys bool
 	// sharesTopics is set if tables shared a topic before the task began.
 	sharesTopics bool
+	// generations is nil without table.sync. It also knows the tables that are gone.
+	generations *core.Sync
 }
 
 // The catalog shows the tables at the end of the log. So a definition from there counts only if no
@@ -141,7 +144,8 @@ func (s *definitions) isCaptured(name schema.Name) bool {
 // repeat those of the original, without the masks.
 func (s *definitions) isShadow(name schema.Name) bool {
 	return slices.ContainsFunc(originalsOf(name.Table), func(original string) bool {
-		return s.history.Table(schema.Name{Database: name.Database, Table: original}) != nil
+		return s.history.Table(schema.Name{Database: name.Database, Table: original}) != nil ||
+			s.generations != nil && s.generations.Table(name.Database, original) != nil
 	}) && !s.options.Tables.Include.Names(name.String())
 }
 

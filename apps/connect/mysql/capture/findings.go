@@ -3,12 +3,9 @@ package capture
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
-	"sync"
 
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
-	"github.com/troupe-broker/troupe/apps/connect/mysql"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
 	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 )
@@ -35,10 +32,10 @@ func (s *source) reportFindings(ctx context.Context) error {
 	} else {
 		s.status.warn("binlog retention", variables.judgeRetention())
 	}
-	if variables["read_only"] != "OFF" && variables.first("log_replica_updates", "log_slave_updates") == "OFF" {
-		s.status.warn("replica", "the binlog lacks replicated changes: start the server with --log-slave-updates")
+	if variables.omitsReplicated() {
+		s.status.warn("replica", replicaRemedy)
 	}
-	if variables["innodb_native_foreign_keys"] == "OFF" { // since MySQL 9.6, cascades are logged
+	if variables.logsCascades() || s.syncer != nil {
 		return nil
 	}
 	return s.reportCascades(ctx)
@@ -66,7 +63,6 @@ func judgeRDSRetention(hours int64, isKnown bool) string {
 
 // reportCascades names the captured tables whose rows a foreign key deletes or updates.
 func (s *source) reportCascades(ctx context.Context) error {
-	// MariaDB hides the rules in information_schema from a user who has only SELECT.
 	rows, err := s.db.Query(ctx, "SELECT DISTINCT TABLE_SCHEMA, TABLE_NAME FROM information_schema.KEY_COLUMN_USAGE "+
 		"WHERE REFERENCED_TABLE_NAME IS NOT NULL ORDER BY 1, 2")
 	var found []string
@@ -75,11 +71,11 @@ func (s *source) reportCascades(ctx context.Context) error {
 		if !s.tables.isCaptured(name) {
 			continue
 		}
-		created, err := s.db.QueryRow(ctx, "SHOW CREATE TABLE "+quoteTable(name))
-		if err != nil && mysql.Code(err) == 0 {
+		cascades, err := s.tables.dialect.ReadCascades(schema.On(ctx, s.db), name)
+		if s.db.IsClosed() {
 			return err
 		}
-		if hasCascade(created.Text(1)) {
+		if cascades != nil {
 			found = append(found, name.String())
 		}
 	}
@@ -94,13 +90,6 @@ func (s *reporter) addCascades(tables []string) {
 		s.noteOnce(tablestatus.MissingDeletes, core.Abridge(tables, ""), "only if a foreign key has cascaded")
 	}
 }
-
-// hasCascade reports whether DDL has a foreign key that changes rows.
-func hasCascade(ddl string) bool { return cascadePattern().MatchString(ddl) }
-
-var cascadePattern = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(?i)\bON\s+(DELETE|UPDATE)\s+(CASCADE|SET\s+NULL)\b`)
-})
 
 // reportFinding adds subjects to a detail of the status, and logs each once.
 func (s *reporter) reportFinding(detail string, subjects []string, remedy string) {
@@ -117,7 +106,7 @@ func (s *reporter) reportFinding(detail string, subjects []string, remedy string
 // noteCascades reports a table to which DDL gives a foreign key that changes its rows.
 func (s *source) noteCascades(statement *schema.Statement) {
 	_, areUnlogged := s.status.found[cascadesDetail]
-	if !areUnlogged || statement.Kind != schema.KindTable || !hasCascade(statement.Text) {
+	if !areUnlogged || statement.Kind != schema.KindTable || !statement.MayAddCascade() {
 		return
 	}
 	if i := slices.IndexFunc(statement.Tables, s.tables.isCaptured); i >= 0 {

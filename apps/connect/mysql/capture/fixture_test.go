@@ -120,6 +120,7 @@ func (r *rig) tryStart(settings ...string) (err error) {
 	r.settings = append(r.settings, settings...)
 	r.source, err = open(r.Context(), &connect.SourceTask{Task: *r.task(),
 		Offsets:     slices.Collect(maps.Values(r.offsets)),
+		ReadTopic:   func(context.Context, string, int64, func([]byte)) (int64, error) { return 0, connect.ErrNoTopic },
 		IsCompacted: func(context.Context, string) (bool, error) { return false, nil }})
 	return err
 }

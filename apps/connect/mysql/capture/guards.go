@@ -100,6 +100,27 @@ func (g guard) check(t *schema.Table, entries core.Patterns, columns core.Filter
 		t.Name, core.Abridge(gone, ""), core.Abridge(exposed, ""), core.Abridge(stale, ""))
 }
 
+// checkPlaces fails if a protected column has left its place to a column that would be written as
+// it is. A rename keeps a column's place, so that column may be the protected column.
+func (g guard) checkPlaces(t *schema.Table, entries core.Patterns, columns core.Filter) error {
+	for _, p := range g.Protected {
+		was, is := slices.Index(g.Columns, p.Column), findColumn(t, p.Column)
+		isSet := slices.ContainsFunc(entries, func(entry core.Pattern) bool { return entry.Source == p.Entry })
+		if !isSet || was < 0 || is < 0 {
+			continue
+		}
+		for i, c := range t.Columns {
+			old, names := slices.Index(g.Columns, c.Name), namesOf(t, &c)
+			hasPassed := old >= 0 && (old < was) != (i < is) || old < 0 && i == was
+			if hasPassed && !slices.ContainsFunc(names, entries.Match) && columns.Allows(names[0]) {
+				return fmt.Errorf("a masked or excluded column may have been renamed: %s and %s of %s have changed "+
+					"places; add the new name to the setting, or else reword the entry %s", p.Column, c.Name, t.Name, p.Entry)
+			}
+		}
+	}
+	return nil
+}
+
 // guardField is the field of an offset's partition that has the full name of a guard's table.
 const guardField = "protected_table"
 
@@ -152,7 +173,11 @@ func (s *definitions) protect(t *schema.Table) (*schema.Table, error) {
 	}
 	g := s.guards.of(t.Name)
 	t = g.restoreNames(t)
-	if err := g.check(t, s.options.Protected, s.options.Columns); err != nil {
+	err := g.check(t, s.options.Protected, s.options.Columns)
+	if err == nil && s.options.syncsTables {
+		err = g.checkPlaces(t, s.options.Protected, s.options.Columns)
+	}
+	if err != nil {
 		return nil, err
 	}
 	s.guards.set(t.Name, newGuard(t, s.options.Protected))

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/mysql"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/values"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -28,6 +29,8 @@ type options struct {
 	origins       core.Filter
 	filtersRows   bool
 	includesQuery bool
+	// syncsTables is table.sync.
+	syncsTables bool
 	// readerID is the server ID under which the log is read.
 	readerID uint32
 }
@@ -38,7 +41,8 @@ func newOptions(t *connect.Task) (*options, error) {
 	ownID := crc32.ChecksumIEEE([]byte(t.Cluster+"/"+t.Group+"/"+t.Name)) | 1<<31
 	o := &options{behavior: behaviorOf(c), includesQuery: c.Bool("include.query"),
 		readerID: cmp.Or(uint32(c.Int("database.server.id")), ownID)}
-	var errs [6]error
+	o.syncsTables = tablesync.IsOn(c)
+	var errs [7]error
 	o.Options, errs[0] = core.NewOptions(c, "DATABASE")
 	o.server, errs[1] = mysql.DatabaseServer(t)
 	o.databases, errs[2] = core.ParseFilter(c, "database")
@@ -46,6 +50,7 @@ func newOptions(t *connect.Task) (*options, error) {
 	o.filtersRows = c.Bool("gtid.source.filter.dml.events")
 	o.origins.Include, errs[4] = parsePatterns(c, "gtid.source.includes")
 	o.origins.Exclude, errs[5] = parsePatterns(c, "gtid.source.excludes")
+	errs[6] = tablesync.Forbid(c, "gtid.source.includes", "gtid.source.excludes")
 	if !o.filtersRows { // an invalid list then only fails to help a failover
 		clear(errs[4:])
 	}
@@ -84,7 +89,7 @@ func (o *options) follows(database string) bool {
 // captures reports whether the lists have a table.
 func (o *options) captures(name schema.Name) bool {
 	switch {
-	case !o.follows(name.Database):
+	case !o.follows(name.Database), o.syncsTables && tablesync.IsOwn(name.Table):
 		return false
 	case o.IsSignalTable(name.Database, name.Table):
 		return true

@@ -33,6 +33,8 @@ type position struct {
 	Partial *partial `json:"partial,omitempty"`
 	// Events has the counts of provide.transaction.metadata.
 	Events []core.EventCount `json:"event_counts,omitempty"`
+	// Sync is syncVersion if the generations of table.sync have had every change up to the place.
+	Sync string `json:"table_sync,omitempty"`
 
 	Snapshot snapshotState                      `json:"unread,omitzero"`
 	Requests core.Requests[schema.Name, border] `json:"requests,omitzero"`
@@ -41,6 +43,8 @@ type position struct {
 	Unlogged []string `json:"stale,omitempty"`
 	core.Notes
 }
+
+const syncVersion = "1"
 
 // partial is the written part of a transaction.
 type partial struct {
@@ -111,6 +115,7 @@ func (s scope) filter(of string) (f core.Filter) {
 
 func checkOffset(o connect.Offset) (err error) {
 	switch {
+	case core.IsSyncOffset(o):
 	case o.Partition.Text("server") == "":
 		return errors.New(`the partition must be {"server": TOPIC_PREFIX}`)
 	case o.Position == nil:

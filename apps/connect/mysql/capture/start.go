@@ -39,6 +39,9 @@ func (s *source) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if s.syncer != nil {
+		return s.reportFindings(ctx)
+	}
 	if stored != nil {
 		s.tables.keepSharedTopics(known)
 	}
@@ -65,6 +68,9 @@ func (s *source) readServer(ctx context.Context) (err error) {
 	}
 	if err == nil {
 		s.tables.guards, err = readGuards(s.options.Prefix, s.task.Offsets)
+	}
+	if err == nil && s.options.syncsTables {
+		s.syncer, err = newSyncer(s)
 	}
 	return err
 }
@@ -121,6 +127,16 @@ func (s *source) resume(ctx context.Context, stored connect.Fields, known scope)
 	s.gtids, err = binlog.ParseGTIDs(s.at.GTIDs, s.log.IsMariaDB)
 	if err == nil {
 		_, err = s.loadDefinitions(ctx, isMoved)
+	}
+	if s.syncer != nil {
+		if isMoved || s.log.hasIgnoredGTIDs {
+			s.at.Sync = ""
+		}
+		return err
+	}
+	if s.at.Sync != "" {
+		s.at.Sync = ""
+		s.status.note(tablestatus.MissingChanges, "all tables", "only if they were not following when table.sync ended")
 	}
 	s.at.Requests.Inherit(stored, s.tables.signalTargets(), s.status.rejectSignal)
 	s.planAddedTables(known)
@@ -188,15 +204,19 @@ func (s *source) planAgain(ctx context.Context) error {
 	return err
 }
 
-// bridgeGap begins again if an error is a gap in the log, and snapshot.mode allows that.
+// bridgeGap begins again if an error is a gap in the log, and the settings allow that.
 func (s *source) bridgeGap(ctx context.Context, err error) error {
 	cause := gapOf(err)
-	if cause == "" || !s.options.hasMode("when_needed", "always") {
+	switch {
+	case cause != "" && s.syncer != nil:
+		s.syncer.outdateAll(string(cause))
+	case cause == "" || !s.options.hasMode("when_needed", "always"):
 		return err
+	default:
+		s.task.Log.Warn("all tables are read again, and deletes since the offset are missing", "cause", string(cause))
+		s.task.Report("read again", text.Escape(string(cause)))
+		s.status.note(tablestatus.MissingDeletes, "all tables", "read again after a gap")
 	}
-	s.task.Log.Warn("all tables are read again, and deletes since the offset are missing", "cause", string(cause))
-	s.task.Report("read again", text.Escape(string(cause)))
-	s.status.note(tablestatus.MissingDeletes, "all tables", "read again after a gap")
 	s.closeReader()
 	s.snapshots.closeView()
 	s.prepared = prepared{}

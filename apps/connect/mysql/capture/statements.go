@@ -30,6 +30,8 @@ func (s *source) applyStatement(ctx context.Context, e *binlog.Event) error {
 		return nil
 	}
 	switch statement := s.tables.dialect.Parse(&q); {
+	case s.syncer != nil:
+		return s.syncer.syncStatement(e, statement)
 	case statement.Kind == schema.KindDML:
 		return s.refuseDML(ctx, statement)
 	case x.isResumed: // DDL comes before the rows of its transaction
@@ -66,7 +68,8 @@ func (s *source) applyTruncate(e *binlog.Event, names []schema.Name) error {
 	return nil
 }
 
-func (s *source) applyDDL(e *binlog.Event, statement *schema.Statement) error {
+// followDDL brings the definitions past a statement.
+func (s *source) followDDL(e *binlog.Event, statement *schema.Statement) *migration {
 	m := newMigration(s.tables, statement)
 	changes := s.tables.applyGuarded(statement)
 	if len(changes) > 0 {
@@ -78,9 +81,15 @@ func (s *source) applyDDL(e *binlog.Event, statement *schema.Statement) error {
 		m.trace(c)
 		s.snapshots.followChange(c)
 	}
-	hasNewTopic := false
 	for _, name := range m.names {
 		m.carryNames(name)
+	}
+	return m
+}
+
+func (s *source) applyDDL(e *binlog.Event, statement *schema.Statement) error {
+	m, hasNewTopic := s.followDDL(e, statement), false
+	for _, name := range m.names {
 		old, t := m.earlier[name], s.tables.history.Table(name)
 		isCaptured := t != nil && s.tables.isCaptured(name)
 		if !isCaptured && !m.wasCaptured[name] {

@@ -77,7 +77,7 @@ func (s *source) catchUp(ctx context.Context, to binlog.Place) (err error) {
 	for err == nil && s.at.Before(to) {
 		err = s.step(ctx, idleTick)
 	}
-	return err
+	return asStreamError(err)
 }
 
 // step applies the next group if one arrives in time, and ends the batch if that is due.
@@ -223,6 +223,9 @@ func (s *source) applyEvent(ctx context.Context, e *binlog.Event, isUndone bool)
 		err = gap("the server reports an incident, so it could not log some changes")
 	case binlog.Unknown:
 		err = &undecodable{cause: fmt.Errorf("the binlog has an event of the unknown type %d", e.EventType)}
+	}
+	if err != nil && s.syncer != nil {
+		err = s.syncer.contain(err)
 	}
 	if err == nil {
 		x.event++

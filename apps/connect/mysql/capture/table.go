@@ -52,7 +52,7 @@ func (s *definitions) newTable(definition *schema.Table, logged *replication.Tab
 // withKey returns a definition with the key that applies unless message.key.columns has another.
 func (s *definitions) withKey(t *schema.Table) *schema.Table {
 	keyed := *t
-	if s.hasStrictKeys {
+	if s.hasStrictKeys || s.options.syncsTables {
 		keyed.Key = t.IdentifyingKey()
 	}
 	return &keyed

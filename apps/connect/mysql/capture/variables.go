@@ -35,6 +35,15 @@ func (v variables) first(names ...string) string {
 
 func (v variables) isRDS() bool { return strings.HasPrefix(v["basedir"], "/rdsdbbin/") }
 
+// logsCascades reports whether the binlog has the changes of foreign keys, as since MySQL 9.6.
+func (v variables) logsCascades() bool { return v["innodb_native_foreign_keys"] == "OFF" }
+
+const replicaRemedy = "the binlog lacks replicated changes: start the server with --log-slave-updates"
+
+func (v variables) omitsReplicated() bool {
+	return v["read_only"] != "OFF" && v.first("log_replica_updates", "log_slave_updates") == "OFF"
+}
+
 // remedy returns the way to set a variable.
 func (v variables) remedy(name, value string) string {
 	switch {

@@ -52,7 +52,7 @@ func (h *History) Import(r DebeziumRecord) {
 		switch {
 		case name.Table == "":
 		case change.Type == verbDrop:
-			h.remove(name)
+			h.Remove(name)
 		case change.Table != nil && len(change.Table.Columns) > 0:
 			h.reconcile(name, change.Table)
 		}

@@ -20,6 +20,8 @@ type edit struct {
 	renamedIndexes [][2]string
 	// charset is the table's new default, and conversion that of CONVERT TO. Both can be empty.
 	charset, conversion string
+	// engine is empty if it stays.
+	engine string
 	// comment and isVersioned are nil if they stay.
 	comment     *string
 	isVersioned *bool

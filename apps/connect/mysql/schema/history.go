@@ -62,7 +62,8 @@ func (h *History) Put(t *Table) {
 	h.tables[key] = t
 }
 
-func (h *History) remove(name Name) {
+// Remove forgets a table.
+func (h *History) Remove(name Name) {
 	if key := h.server.key(name); h.tables[key] != nil {
 		delete(h.tables, key)
 		h.changed[key] = true
@@ -72,7 +73,7 @@ func (h *History) remove(name Name) {
 // Load replaces all definitions with those of the catalog.
 func (h *History) Load(q Query) error {
 	for key := range h.tables {
-		h.remove(key)
+		h.Remove(key)
 	}
 	_, err := h.LoadMissing(q)
 	return err
@@ -147,7 +148,7 @@ func (h *History) record(c Change) []Change {
 	case !h.follows(c.Name.Database):
 		return nil
 	case c.Table == nil:
-		h.remove(c.Name)
+		h.Remove(c.Name)
 	default:
 		h.Put(c.Table)
 	}
@@ -207,7 +208,7 @@ func (h *History) alter(names []Name, e *edit) (changes []Change) {
 		case from != to:
 			c.Previous = from
 			c.Table.FormerNames = withFormerName(c.Table.FormerNames, from.String(), to.String())
-			h.remove(from)
+			h.Remove(from)
 		}
 		changes = append(changes, h.record(c)...)
 	}
@@ -223,6 +224,6 @@ func (h *History) dropDatabase(database string) (changes []Change) {
 			changes = append(changes, h.drop(t.Name)...)
 		}
 	}
-	h.remove(key)
+	h.Remove(key)
 	return changes
 }

@@ -172,7 +172,9 @@ func (p *parser) tableOptions(e *edit) {
 			e.isSequence = p.next().text == "1"
 		case p.is("PARTITION"):
 			p.skipRest()
-		case p.accept("ENGINE", "AUTO_INCREMENT", "ROW_FORMAT", "ALGORITHM", "LOCK", "AVG_ROW_LENGTH", "CHECKSUM",
+		case p.accept("ENGINE =", "ENGINE"):
+			e.engine = p.name()
+		case p.accept("AUTO_INCREMENT", "ROW_FORMAT", "ALGORITHM", "LOCK", "AVG_ROW_LENGTH", "CHECKSUM",
 			"COMPRESSION", "CONNECTION", "DATA DIRECTORY", "INDEX DIRECTORY", "DELAY_KEY_WRITE", "ENCRYPTION",
 			"INSERT_METHOD", "KEY_BLOCK_SIZE", "MAX_ROWS", "MIN_ROWS", "PACK_KEYS", "STATS_AUTO_RECALC",
 			"STATS_PERSISTENT", "STATS_SAMPLE_PAGES", "TABLESPACE", "STORAGE", "UNION", "AUTOEXTEND_SIZE"):
@@ -202,6 +204,7 @@ func (p *parser) alterTable(s *Statement) {
 	}
 	s.defined = e.columns
 	s.patches = e.patches
+	s.engine = e.engine
 	if s.apply == nil {
 		s.apply = func(h *History) []Change { return h.alter([]Name{from, to}, e) }
 	}

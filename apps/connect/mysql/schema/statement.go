@@ -46,12 +46,14 @@ type Statement struct {
 	// Filled has the tables to which DDL has added rows.
 	Filled []Name
 
-	// source is at the start of a KindDML.
+	// source is at the start of the statement.
 	source lexer
 	// defined has the columns that an ALTER TABLE adds or replaces.
 	defined []columnEdit
 	// patches has its other changes of columns.
 	patches []patch
+	// engine is empty unless an ALTER TABLE names an engine.
+	engine string
 	// isStrict is set if an ALTER TABLE would have failed for a value out of range.
 	isStrict bool
 	// apply is nil if no definition changes.
@@ -125,9 +127,7 @@ func (s *session) parse(text string) *Statement {
 	statement := &Statement{Database: s.database}
 	p.statement(statement)
 	statement.err = p.err
-	if statement.Kind == KindDML {
-		statement.source = lexer{session: s, input: text}
-	}
+	statement.source = lexer{session: s, input: text}
 	if slices.ContainsFunc(statement.Tables, func(n Name) bool { return n.Table == "" }) {
 		statement.Tables = nil
 		statement.err = errors.New("DDL for an unknown table is not understood")

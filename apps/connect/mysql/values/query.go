@@ -135,7 +135,7 @@ func keyText(c *schema.Column, d datum) string {
 	switch k := kindOf(c); {
 	case k == kindInteger && !c.IsUnsigned:
 		return strconv.FormatInt(d.number, 10)
-	case IsWhole(c):
+	case IsWhole(c), k == kindSet, k == kindFloat: // a float is given by its bits
 		return strconv.FormatUint(uint64(d.number), 10)
 	case k == kindTime:
 		return clockText(d.number)

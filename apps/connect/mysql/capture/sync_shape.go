@@ -1,0 +1,96 @@
+package capture
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	core "github.com/troupe-broker/troupe/apps/connect/capture"
+	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
+)
+
+// describeShape describes a table at the position, for the rows of a query.
+func (y *syncer) describeShape(t *syncedTable) (*table, *tablesync.Shape, error) {
+	definition := y.tables.history.Table(t.name)
+	if definition.Unknown != "" {
+		return nil, nil, errors.New(definition.Unknown)
+	}
+	described, err := y.newSyncedTable(t, definition, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	shape, err := shapeOf(described.Table, definition)
+	return described, shape, err
+}
+
+// newSyncedTable returns a table whose decoders stop only that table at a value that they cannot
+// read. The event with that value comes after the stop, so it is dropped.
+func (y *syncer) newSyncedTable(t *syncedTable, definition *schema.Table, logged *replication.TableMapEvent,
+) (*table, error) {
+	described, err := y.tables.newTable(withCatalogTypes(definition), logged)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range described.Columns {
+		decode := c.Codec.Decode
+		c.Codec.Decode = func(cell string) (any, bool) {
+			value, isExact := decode(cell)
+			if isExact {
+				return value, true
+			}
+			fault, isFault := value.(error)
+			if !isFault {
+				return value, false
+			}
+			fault = fmt.Errorf("a value of %s cannot be decoded: %w", c.Name, fault)
+			if logged != nil { // the table may no longer have the value
+				y.outdate(t, fault.Error())
+			} else if t.TakesEvents() {
+				y.stop(t, fault)
+			}
+			return nil, true
+		}
+	}
+	return described, nil
+}
+
+// withCatalogTypes removes the synonyms that give a column another form in Debezium. The catalog
+// does not show them, and the forms of BOOLEAN and REAL lose values.
+func withCatalogTypes(t *schema.Table) *schema.Table {
+	plain := *t
+	plain.Columns = slices.Clone(t.Columns)
+	for i, c := range t.Columns {
+		if c.IsBoolean() || c.Declared.Name == "JSON" || strings.HasPrefix(c.Declared.Name, "REAL") {
+			plain.Columns[i].Declared.Name = strings.ToUpper(c.Type)
+		}
+	}
+	return &plain
+}
+
+func shapeOf(t *core.Table, definition *schema.Table) (*tablesync.Shape, error) {
+	return t.SyncShape(func(i int) string {
+		c := &definition.Columns[i]
+		switch {
+		case c.Charset != "":
+			return "text"
+		case c.Type == "varbinary", strings.HasSuffix(c.Type, "blob"):
+			return "blob"
+		case c.IsUnsigned && strings.HasSuffix(c.Type, "int"):
+			return c.Type + " unsigned"
+		}
+		return c.Type
+	})
+}
+
+// isMasked relies on [shapeOf], which gives every other column a type.
+func isMasked(c *tablesync.Column) bool { return c.Type == "" }
+
+func (o *options) masksDigest() string {
+	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q", o.Below("column.mask."), o.Below("column.truncate.")))
+	return fmt.Sprintf("%x", digest[:8])
+}
