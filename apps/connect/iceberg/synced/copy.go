@@ -188,6 +188,9 @@ func (c *tableCopy) maintain(ctx context.Context) {
 	if err == nil && c.target.options.Maintains {
 		_, err = c.maintainer.Run(ctx, c.table)
 	}
+	if err == nil {
+		err = c.recordCompaction(ctx)
+	}
 	if !errors.Is(err, catalog.ErrConflict) && ctx.Err() == nil {
 		c.target.options.ReportMaintenance(c.name.String(), err)
 	}
@@ -195,9 +198,9 @@ func (c *tableCopy) maintain(ctx context.Context) {
 
 // recordCompaction moves the record to the head, before the snapshots that prove its rows expire.
 func (c *tableCopy) recordCompaction(ctx context.Context) error {
-	r, err := c.checkFence()
-	if err != nil || r.Snapshot == c.table.Snapshot().ID {
-		return err
+	r, _ := readRecord(c.table.Metadata())
+	if c.checkUnchanged() != nil || r.Snapshot == c.table.Snapshot().ID {
+		return nil
 	}
 	r.Snapshot = c.table.Snapshot().ID
 	r.Schema = c.table.Metadata().CurrentSchemaID

@@ -60,7 +60,8 @@ func branchOf(s tablesync.State) string {
 // checkRows returns a [tablesync.Mismatch] unless a table provably has the record's rows.
 func (r record) checkRows(t *table.Table) error {
 	m := t.Metadata()
-	if own := m.SchemaByID(r.Schema); own == nil || !withoutComments(own).Equal(withoutComments(m.Schema())) {
+	own := m.SchemaByID(r.Schema)
+	if own == nil || own != m.Schema() && !withoutComments(own).Equal(withoutComments(m.Schema())) {
 		return tablesync.Mismatch("another program has changed the columns of its copy")
 	}
 	for _, s := range table.Ancestors(m, m.Head(t.Branch())) {

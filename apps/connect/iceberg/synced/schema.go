@@ -13,14 +13,17 @@ import (
 // defineSchema returns the schema for the builder's rows. A column keeps its ID and comment while
 // it keeps its name and type. m is nil for a new table.
 func (b *rowBuilder) defineSchema(m *spec.Metadata) *spec.Schema {
-	current, lastID := map[string]spec.Field{}, 0
+	schema, current, lastID := &spec.Schema{}, map[string]spec.Field{}, 0
 	if m != nil {
 		lastID = m.LastColumnID
+		for _, s := range m.Schemas {
+			schema.ID = max(schema.ID, s.ID+1)
+		}
 		for _, f := range m.Schema().Fields {
 			current[f.Name] = f
 		}
 	}
-	schema, hasFloatKey := &spec.Schema{}, false
+	hasFloatKey := false
 	for _, c := range b.columns {
 		f := spec.Field{Name: c.Name, Type: c.stored}
 		if isSameField(current[c.Name], f) {
@@ -70,12 +73,15 @@ func withoutComments(s *spec.Schema) *spec.Schema {
 // addSchema adds the builder's schema without selecting it. That takes a commit of its own, since
 // the catalog chooses the ID that a snapshot needs.
 func (c *tableCopy) addSchema(ctx context.Context, builder *rowBuilder) (added *spec.Schema, err error) {
+	var schema *spec.Schema
 	err = c.retry(ctx, func() error {
 		if err := c.table.Refresh(ctx); err != nil {
 			return err
 		}
 		m := c.table.Metadata()
-		schema := builder.defineSchema(m)
+		if schema == nil || findSchema(m, schema) == nil { // or else an earlier attempt was applied
+			schema = builder.defineSchema(m)
+		}
 		if err := schema.Check(); err != nil {
 			return c.refuse(ctx, err)
 		}
