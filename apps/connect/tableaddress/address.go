@@ -29,6 +29,7 @@ type Address struct {
 	// Database is empty for Iceberg.
 	Database string
 	// Schema is the parameter "schema" of a PostgreSQL URL. It limits a source to that schema.
+	// For a catalog it is the parameter "namespace".
 	Schema string
 	// Directories hold the certificates and the local tables. A worker must allow them.
 	Directories connect.Directories
@@ -50,7 +51,7 @@ func (a *Address) String() string { return a.location }
 func (a *Address) IsIceberg() bool { return a.Kind == Directory || a.Kind == Catalog }
 
 var errForm = errors.New("write postgres://USER@HOST:PORT/DATABASE or mysql://USER@HOST:PORT/DATABASE, " +
-	"with %XX for special characters; Iceberg takes ./DIRECTORY, s3://BUCKET/PATH or a catalog's https:// URL")
+	"with %XX for special characters; Iceberg takes ./DIRECTORY or a catalog's https:// URL")
 
 func parse(role, text string) (*Address, error) {
 	a := &Address{role: role, parameters: map[string]string{}, secrets: map[string]Secret{}}

@@ -1,6 +1,7 @@
 package tableaddress
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -55,16 +56,21 @@ func (f *Flags) Parse(source, target string) (p *Pair, err error) {
 	return p, err
 }
 
-// CheckNames refuses a target in which the copies cannot have the names that the sync gives them.
-func (p *Pair) CheckNames() error {
+// IsOneDatabase reports whether both URLs name the same database. A pooler can choose the server by
+// the user, so the users must be equal too.
+func (p *Pair) IsOneDatabase() bool {
 	_, source, _ := strings.Cut(p.Source.location, "://")
 	_, target, _ := strings.Cut(p.Target.location, "://")
-	// A pooler can choose the server by the user.
-	if source == target && p.Source.user == p.Target.user {
+	return source == target && p.Source.user == p.Target.user
+}
+
+// CheckNames refuses a target in which the copies cannot have the names that the sync gives them.
+func (p *Pair) CheckNames() error {
+	if p.IsOneDatabase() {
 		return errors.New("SOURCE and TARGET are the same database")
 	}
-	if schema := p.Target.Schema; p.Source.Kind == Postgres && schema != "" && schema != p.Source.Schema &&
-		(schema != "public" || p.Source.Schema != "") {
+	if schema := p.Target.Schema; p.Source.Kind == Postgres && p.Target.Kind == Postgres && schema != "" &&
+		schema != cmp.Or(p.Source.Schema, "public") {
 		return errors.New(`TARGET: copies of PostgreSQL tables keep their schemas: remove the parameter "schema"`)
 	}
 	return nil
@@ -130,7 +136,7 @@ func (a *Address) readPassword(path string) error {
 	}
 	name := a.passwordName(secret.Value)
 	if name == "" {
-		return errors.New("a directory takes a password only with the parameter s3.access-key-id")
+		return errors.New("a directory takes no password")
 	}
 	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() { // a pipe can be read only once
 		if path, err := resolve(path); err == nil {

@@ -33,13 +33,8 @@ func (a *Address) setIceberg(scheme, rest string) error {
 		}
 		return a.setPath(path)
 	case "s3", "s3a", "gs", "abfs", "abfss":
-		if bucket, _, _ := strings.Cut(path, "/"); bucket == "" || strings.Contains(bucket, ":") {
-			return fmt.Errorf("write %s://BUCKET/PATH, with keys and endpoint as parameters", scheme)
-		}
-		a.Kind = Directory
-		a.location = scheme + "://" + strings.TrimRight(path, "/")
-		a.parameters["warehouse"] = a.location
-		return a.readQuery(query, a.setProperty)
+		return fmt.Errorf("tables in a bucket need a REST catalog: write https://CATALOG?warehouse=%s://BUCKET/PATH",
+			scheme)
 	case "http", "https":
 		return a.setCatalog(scheme, rest)
 	}
@@ -69,6 +64,9 @@ func (a *Address) setProperty(name, value string) error {
 	short := map[string]string{"endpoint": "s3.endpoint", "region": "client.region"}
 	name = cmp.Or(short[name], strings.TrimPrefix(name, fileio.Prefix))
 	switch s := connect.FindSetting(catalog.Settings(), fileio.Prefix+name); {
+	case name == "namespace":
+		a.Schema = value
+		return nil
 	case s == nil, s.Refusal != "" && value != s.Default, name == "uri":
 		return fmt.Errorf("%w: the parameters are the Iceberg sink's settings after %q", errUnsupported, fileio.Prefix)
 	case strings.HasPrefix(name, "ssl.") && !strings.HasPrefix(a.location, "https:"):
@@ -87,7 +85,7 @@ func (a *Address) setProperty(name, value string) error {
 
 // OpenCatalog returns the catalog of an Iceberg address. It makes no connection.
 func (a *Address) OpenCatalog() (catalog.Catalog, error) {
-	c, err := connect.NewConfig(catalog.Settings(), a.Sink().Plain())
+	c, err := connect.NewConfig(catalog.Settings(), a.settings(fileio.Prefix, a.parameters).Plain())
 	if err != nil {
 		return nil, err
 	}

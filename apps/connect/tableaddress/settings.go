@@ -65,7 +65,11 @@ func (a *Address) settings(prefix string, values map[string]string) Settings {
 // Sink returns the settings with which a sink reaches the address.
 func (a *Address) Sink() Settings {
 	if a.IsIceberg() {
-		return a.settings(fileio.Prefix, a.parameters)
+		s := a.settings(fileio.Prefix, a.parameters)
+		if a.Schema != "" {
+			s.Values["namespace"] = a.Schema
+		}
+		return s
 	}
 	return a.settings("connection.", map[string]string{"url": a.jdbcURL(nil), "user": a.user})
 }
