@@ -26,6 +26,9 @@ const (
 // note is the State of a table's checkpoint.
 type note struct {
 	Name Name `json:"name,omitzero"`
+	// Linked is the checksum of the latest stored record that the sink has read in this log. Restored
+	// brokers give the same positions to other records.
+	Linked uint32 `json:"linked,omitempty"`
 	// Void is the latest generation that cannot be continued, and Cause is the reason.
 	Void  int64  `json:"void,omitempty"`
 	Cause string `json:"cause,omitempty"`
@@ -92,18 +95,21 @@ func (f *follower) takeRecord(ctx context.Context, r *connect.Record) error {
 			return err
 		}
 	}
+	isLinked := f.pendingFrom >= 0 || f.note.Linked == f.state.Checksum || f.state.Generation == 0
 	switch order := at.Compare(f.state.Position); {
 	case f.table == nil:
 	case m != nil && m.Kind == Notice:
-		if order > 0 {
+		if order > 0 || order == 0 && !isLinked {
 			f.void(causeMissed, false)
 		} else if order < 0 && slices.Contains(m.Probes, f.probe) {
 			f.void(causeAhead, false)
 		}
 	case order == 0 && r.Checksum != f.state.Checksum:
 		f.void(causeAhead, false)
-	case order <= 0, at.Generation <= f.note.Void:
-	case m != nil && m.Kind == Begin, at == Position{f.state.Generation, f.state.Sequence + 1}:
+	case order == 0:
+		f.note.Linked = r.Checksum
+	case order < 0, at.Generation <= f.note.Void:
+	case m != nil && m.Kind == Begin, isLinked && at == Position{f.state.Generation, f.state.Sequence + 1}:
 		return f.applyRecord(ctx, r, m)
 	default:
 		f.void(causeMissed, false)
@@ -131,6 +137,7 @@ func (f *follower) applyRecord(ctx context.Context, r *connect.Record, m *Marker
 	f.state.Position = f.seen
 	f.state.Checksum = r.Checksum
 	if m != nil && m.Kind != End {
+		f.note.Linked = r.Checksum
 		return f.applyShape(ctx, m)
 	}
 	if f.pendingFrom < 0 {
@@ -189,6 +196,7 @@ func (f *follower) commit(ctx context.Context, isUrgent bool) error {
 	isStored, err := f.table.Commit(ctx, f.state, isUrgent)
 	if isStored && err == nil {
 		f.pendingFrom = -1
+		f.note.Linked = f.state.Checksum
 	}
 	return err
 }
@@ -289,7 +297,8 @@ func (f *follower) reopen(ctx context.Context) error {
 	}
 	f.table = table
 	f.state = state
-	if state.Stage != Complete {
+	f.dueAt = time.Time{}
+	if state.Stage != Complete || f.isVoid() {
 		f.dueAt = time.Now().Add(idleInterval)
 	}
 	return nil
