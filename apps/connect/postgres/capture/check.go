@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -28,6 +29,9 @@ func visit(ctx context.Context, t *connect.Task, use func(*database) error) erro
 
 func check(ctx context.Context, t *connect.Task) error {
 	return visit(ctx, t, func(d *database) error {
+		if tablesync.IsOn(t.Config) {
+			return d.checkSync(ctx)
+		}
 		p, err := d.findPublication(ctx)
 		if err != nil {
 			return err
@@ -194,6 +198,8 @@ func (d *database) addSideEffects(ctx context.Context, facts map[string]string, 
 	}
 	if publications != "" {
 		facts["publications"] = publications
+	}
+	if publications != "" && !tablesync.IsOn(d.Config) {
 		facts["while stopped"] = "if a captured table loses its primary key, PostgreSQL refuses its updates and " +
 			"deletes until the connector runs again: give it REPLICA IDENTITY FULL first"
 	}
@@ -204,5 +210,10 @@ func (d *database) addSideEffects(ctx context.Context, facts map[string]string, 
 }
 
 func remove(ctx context.Context, t *connect.Task) error {
-	return visit(ctx, t, func(d *database) error { return d.dropOwn(ctx) })
+	return visit(ctx, t, func(d *database) error {
+		if err := d.dropOwn(ctx); err != nil {
+			return err
+		}
+		return d.restoreIdentities(ctx)
+	})
 }

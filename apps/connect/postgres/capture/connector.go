@@ -74,6 +74,8 @@ func snapshotSettings() []connect.Setting {
 		core.Toggle("snapshot.altered.tables", "true", "Whether a table is read again after a migration has changed its rows."),
 		core.Toggle(gapsSetting, "true",
 			"Whether a table is read whenever its topic may lack changes, in every snapshot.mode."),
+		{Name: allowedSetting,
+			Doc: "Expressions for each SCHEMA.TABLE.COLUMN to sync although it resembles an excluded or masked column."},
 		core.Toggle("stream.new.tables", "false", "Whether new tables are streamed from their creation on, where the publication allows it."),
 	}
 }

@@ -18,10 +18,11 @@ const queryTimeout = 30 * time.Second
 
 // Codes of PostgreSQL's errors.
 const (
-	lockTimeout    = "55P03"
-	noPrivilege    = "42501"
-	objectInUse    = "55006"
-	undefinedTable = "42P01"
+	lockTimeout     = "55P03"
+	noPrivilege     = "42501"
+	objectInUse     = "55006"
+	undefinedObject = "42704"
+	undefinedTable  = "42P01"
 )
 
 // database is a session. One goroutine uses it at a time.

@@ -33,6 +33,8 @@ type options struct {
 	// prefixes is for logical messages.
 	schemas, prefixes core.Filter
 	identities        []identityRule
+	// allowed has the columns that a sync must not take for copies of protected columns.
+	allowed core.Patterns
 }
 
 func newOptions(t *connect.Task) (*options, error) {
@@ -44,6 +46,11 @@ func newOptions(t *connect.Task) (*options, error) {
 	schemas, ofSchemas := core.ParseFilter(c, "schema")
 	prefixes, ofPrefixes := core.ParseFilter(c, "message.prefix")
 	identities, errs := parseIdentityRules(c)
+	allowed, err := core.CompilePatterns(c.Text(allowedSetting))
+	if err != nil {
+		errs = append(errs, connect.Invalid(allowedSetting, "%v", err))
+	}
+	errs = append(errs, checkSyncSettings(c))
 	o := &options{
 		Options:  common,
 		behavior: behaviorOf(c),
@@ -57,6 +64,7 @@ func newOptions(t *connect.Task) (*options, error) {
 		schemas:       schemas,
 		prefixes:      prefixes,
 		identities:    identities,
+		allowed:       allowed,
 	}
 	if c.Text("truncate.handling.mode") == "include" {
 		o.Skipped = strings.ReplaceAll(o.Skipped, "t", "")

@@ -75,9 +75,13 @@ type position struct {
 	Border *border `json:"border"`
 	// IsFinal is set when snapshot.mode=initial_only has read everything.
 	IsFinal bool `json:"final"`
+	// Sync is zero without table.sync.
+	Sync syncPosition `json:"sync"`
+	// Guards has the protected columns of a sync. It is replaced, never changed.
+	Guards []guard `json:"guards"`
 
 	// encoded has the JSON of the fields that grow with the tables.
-	encoded struct{ tables, known, layouts encodedField }
+	encoded struct{ tables, known, layouts, guards encodedField }
 }
 
 // encodedField keeps the JSON of a map or pointer whose content never changes.
@@ -156,6 +160,12 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 	if len(p.Layouts) > 0 {
 		f["layouts"] = p.encoded.layouts.of(p.Layouts)
 	}
+	if len(p.Guards) > 0 {
+		f["guards"] = p.encoded.guards.of(p.Guards)
+	}
+	if p.Sync.Revision != "" {
+		f["sync"] = p.Sync
+	}
 	if p.Border != nil {
 		f["border"] = *p.Border
 	}
@@ -180,6 +190,9 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 }
 
 func checkOffset(o connect.Offset) error {
+	if core.IsSyncOffset(o) {
+		return nil
+	}
 	if len(o.Partition) != 1 || o.Partition.Text("server") == "" {
 		return errors.New(`the partition is {"server": TOPIC_PREFIX}`)
 	}

@@ -15,7 +15,8 @@ type sender struct {
 	feed    *core.Feed
 	at      *position
 	tables  *tableState
-	early   *comparison
+	// early is nil with table.sync.
+	early *comparison
 
 	// confirmed is the LSN of the last offset that is durable. The slot never gets a later one.
 	confirmed atomic.Uint64
@@ -25,9 +26,11 @@ type sender struct {
 
 // flush hands the records so far to Poll, with the position after them.
 func (s *sender) flush(ctx context.Context) error {
-	s.tables.remember()
-	if err := s.early.correctEarlyInserts(ctx); err != nil {
-		return err
+	if s.early != nil {
+		s.tables.remember()
+		if err := s.early.correctEarlyInserts(ctx); err != nil {
+			return err
+		}
 	}
 	lsn, isFinal := uint64(s.at.LSN), s.at.IsFinal
 	offsets := []connect.Offset{{Partition: s.options.partition(), Position: s.at.fields(s.tables.read)}}

@@ -8,6 +8,7 @@ import (
 
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/postgres"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -35,12 +36,19 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 	if err != nil {
 		return nil, err
 	}
+	if tablesync.IsOn(t.Config) {
+		return openSync(ctx, t, o)
+	}
 	s := &source{options: o, events: core.NewEvents(o.Options, "postgresql"), task: t, at: &position{}}
 	s.tables = &tableState{options: o, task: t, at: s.at, read: map[uint32]membership{}, found: core.Findings{}}
 	if stored := t.Position(o.partition()); stored != nil {
 		*s.at, s.tables.read, err = parsePosition(stored)
 		if err != nil {
 			return nil, err
+		}
+		if s.at.Sync.Revision != "" {
+			*s.at = s.at.leaveSync()
+			s.tables.warnStale("all tables", "table.sync was switched off, and "+keylessRepeat)
 		}
 		if isDebeziumOffset(stored) {
 			s.inherited = stored

@@ -139,6 +139,9 @@ func parseInterval(text string) (parts [6]int64) {
 func (o *options) intervalCodec() codec {
 	if o.Text("interval.handling.mode") == "string" {
 		return core.NewCodec(connect.TypeString, cdc.IntervalName, func(text string) (any, bool) {
+			if strings.HasSuffix(text, "infinity") {
+				return nil, false
+			}
 			p := parseInterval(text)
 			return fmt.Sprintf("P%dY%dM%dDT%dH%dM%sS", p[0], p[1], p[2], p[3], p[4], strconv.FormatFloat(float64(p[5])/1e6, 'f', -1, 64)), true
 		})

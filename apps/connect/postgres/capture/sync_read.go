@@ -1,0 +1,333 @@
+package capture
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+
+	core "github.com/troupe-broker/troupe/apps/connect/capture"
+	"github.com/troupe-broker/troupe/apps/connect/postgres"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
+	"github.com/troupe-broker/troupe/internal/client/delay"
+)
+
+const (
+	// A chunk grows up to the rows or the bytes.
+	chunkRowsFirst, chunkRowsMax, chunkBytes = 128, 8 * core.BatchRecords, 2 * core.BatchBytes
+	// readTimeout bounds a statement that reads rows.
+	readTimeout = time.Hour
+)
+
+// errBusy ends an attempt to read a table that is locked, or whose changes are not visible yet.
+var errBusy = errors.New("the table cannot be read now")
+
+// syncBorder is the stored place in a reading.
+type syncBorder struct {
+	// Last is the key of the last row so far, or nil.
+	Last []string `json:"last,omitempty"`
+	// End is 0 until all rows are read, and then after all commits that they have seen.
+	End         pglogrepl.LSN `json:"end,omitempty"`
+	ServerStart string        `json:"server_start"`
+}
+
+// readNext ends the readings that the stream has passed, and reads a chunk of the next table.
+func (s *syncer) readNext(ctx context.Context) (hasRead bool, err error) {
+	if err := s.closeCursors(ctx); err != nil {
+		return false, err
+	}
+	var next *followed
+	for _, t := range s.sync.Due() {
+		switch f := s.followed[t]; {
+		case f == nil, t.Phase == tablestatus.Stopped:
+		case t.Phase == tablestatus.Reading && f.border.End != 0:
+			if s.at.LSN >= f.border.End {
+				err := s.verify(ctx, f)
+				if err == nil {
+					s.sync.End(t)
+				}
+				return true, err
+			}
+		case t.Phase == tablestatus.Waiting && slices.ContainsFunc(f.entry.tree(), (*catalogTable).needsPublishing):
+		case next == nil || f.turnAt.Before(next.turnAt):
+			next = f
+		}
+	}
+	if next == nil || time.Now().Before(next.turnAt) {
+		return false, nil
+	}
+	next.turnAt = time.Now()
+	err = s.containFailure(ctx, next, s.addChunk(ctx, next))
+	if err == errBusy {
+		next.turnAt = time.Now().Add(idleTick)
+		err = nil
+	}
+	return true, err
+}
+
+// containFailure stops a table whose rows the server refuses. It returns errBusy if another attempt
+// may succeed soon.
+func (s *syncer) containFailure(ctx context.Context, f *followed, err error) error {
+	const retryInterval, deadlock = 15 * time.Second, "40P01"
+	state, entry := postgres.SQLState(err), f.entry
+	switch {
+	case state == lockTimeout || state == deadlock:
+		return errBusy
+	case state == "" && err != errStale || s.db.conn.IsClosed():
+		return err
+	}
+	if err := s.survey(ctx); err != nil {
+		return err
+	}
+	isMigrated := err == errStale || state == undefinedTable || f.entry != entry
+	if isMigrated || f.Phase == tablestatus.Stopped || f.Phase == tablestatus.Dropped {
+		return errBusy
+	}
+	s.sync.Stop(f.SyncedTable, "it cannot be read: "+withRemedy(err).Error())
+	f.retryAt = time.Now().Add(retryInterval)
+	time.AfterFunc(retryInterval, func() { s.needsSurvey.Store(true) })
+	return nil
+}
+
+// inSnapshot calls read while the table is as the last survey has found it. The lock comes before
+// the snapshot, in which a table that is rewritten later would look empty.
+func (s *syncer) inSnapshot(ctx context.Context, f *followed, read func() error) (err error) {
+	defer func() {
+		ctx, cancel := context.WithTimeout(ctx, readTimeout)
+		defer cancel()
+		_, ofCommit := s.db.conn.Exec(ctx, "COMMIT")
+		err = cmp.Or(ofCommit, err)
+	}()
+	err = s.db.exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; LOCK "+f.entry.from()+" IN ACCESS SHARE MODE")
+	if err != nil {
+		return err
+	}
+	seen, err := s.readVisible(ctx)
+	if err != nil || len(s.at.Sync.Unseen) > 0 {
+		return cmp.Or(err, errBusy)
+	}
+	if isSame, err := s.db.isUnchanged(ctx, f.entry); err != nil || !isSame {
+		return cmp.Or(err, errStale)
+	}
+	f.verified = seen
+	return read()
+}
+
+// beginGeneration runs within a snapshot. A table without a key must be read in that snapshot. The
+// server copies its rows for a cursor at the commit, so the lock does not last through the reading.
+func (s *syncer) beginGeneration(ctx context.Context, f *followed) error {
+	end, err := s.db.readLogEnd(ctx)
+	if err != nil {
+		return err
+	}
+	var plans []struct {
+		Plan struct {
+			Rows float64 `json:"Plan Rows"`
+		}
+	}
+	plan, err := s.db.texts(ctx, "EXPLAIN (FORMAT JSON) SELECT FROM "+f.entry.from(), nil)
+	if err != nil || len(plan) != 1 || json.Unmarshal(plan[0], &plans) != nil || len(plans) != 1 {
+		return cmp.Or(err, errMalformed)
+	}
+	if f.table.Key == nil {
+		name := fmt.Sprint("rows_", f.entry.OID)
+		if err := s.db.exec(ctx, "DECLARE "+name+" NO SCROLL CURSOR WITH HOLD FOR "+f.selectFields()); err != nil {
+			return err
+		}
+		s.cursors[f] = name
+	}
+	masks := f.facts.Masks
+	f.facts = s.options.factsOf(f.entry, nil)
+	f.facts.Masks = masks
+	f.facts.Base = syncBase{f.verified.next, f.verified.running, end}
+	f.border = syncBorder{ServerStart: s.serverStart}
+	f.limit = 0
+	s.sync.Begin(f.SyncedTable, f.shape, int64(plans[0].Plan.Rows))
+	s.sync.Remember(f.SyncedTable, encodeState(f.facts), encodeState(f.border))
+	return nil
+}
+
+func (s *syncer) closeCursors(ctx context.Context) error {
+	const undefinedCursor = "34000"
+	for f, name := range s.cursors {
+		if f.Phase == tablestatus.Reading && f.border.End == 0 && s.followed[f.SyncedTable] == f {
+			continue
+		}
+		delete(s.cursors, f)
+		if err := s.db.exec(ctx, "CLOSE "+name); err != nil && postgres.SQLState(err) != undefinedCursor {
+			return err
+		}
+	}
+	return nil
+}
+
+// selectFields returns a query with a result for each column.
+func (f *followed) selectFields() string {
+	results := slices.Repeat([]string{"NULL"}, len(f.table.columns))
+	for _, i := range f.table.Fields {
+		results[i] = quote(f.table.columns[i].Name)
+	}
+	return "SELECT " + strings.Join(results, ", ") + " FROM " + f.entry.from()
+}
+
+func (t *table) keyList() string {
+	var names []string
+	for _, i := range t.Key {
+		names = append(names, quote(t.columns[i].Name))
+	}
+	return strings.Join(names, ", ")
+}
+
+func (t *table) keyTexts(row []cell) (texts []string) {
+	for _, i := range t.Key {
+		texts = append(texts, strings.Clone(row[i].Text))
+	}
+	return texts
+}
+
+// queryRows discards the rows after some bytes.
+func (d *database) queryRows(ctx context.Context, query string, args []string, bytesMax int) (
+	rows [][]cell, bytes int, err error) {
+	const cellBytes, slabRows = 24, 64
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	var buffer core.Events
+	var slab []cell
+	result := d.conn.PgConn().ExecParams(ctx, query, parameters(args), nil, nil, nil)
+	for buffer.Bytes < bytesMax && result.NextRow() {
+		width := len(result.Values())
+		if len(slab) < width {
+			slab = make([]cell, slabRows*width)
+		}
+		buffer.CopyRow(slab[:width], result.Values())
+		buffer.Bytes += cellBytes * width
+		rows, slab = append(rows, slab[:width]), slab[width:]
+	}
+	_, err = result.Close()
+	return rows, buffer.Bytes, err
+}
+
+// queryChunk returns the rows after the border.
+func (s *syncer) queryChunk(ctx context.Context, f *followed) (rows [][]cell, isLast bool, err error) {
+	t, limit := f.table, cmp.Or(f.limit, chunkRowsFirst)
+	query, bytesMax := fmt.Sprintf("FETCH %d FROM %s", limit, s.cursors[f]), math.MaxInt
+	if t.Key != nil {
+		query, bytesMax = f.selectFields(), 2*chunkBytes
+		if f.border.Last != nil {
+			query += fmt.Sprintf(" WHERE (%s) > (%s)", t.keyList(), castParameters(t, t.Key, 1))
+		}
+		query += fmt.Sprintf(" ORDER BY %s FETCH FIRST %d ROWS WITH TIES", t.keyList(), limit)
+	}
+	rows, bytes, err := s.db.queryRows(ctx, query, f.border.Last, bytesMax)
+	f.limit = min(16*limit, chunkRowsMax, chunkBytes/(bytes/(len(rows)+1)+1)+1)
+	return rows, len(rows) < limit && bytes < bytesMax, err
+}
+
+// addChunk sends rows only after their transaction, so backpressure holds no lock.
+func (s *syncer) addChunk(ctx context.Context, f *followed) (err error) {
+	var rows [][]cell
+	var isLast bool
+	err = s.inSnapshot(ctx, f, func() (err error) {
+		if f.Phase == tablestatus.Waiting {
+			err = s.beginGeneration(ctx, f)
+		}
+		if err == nil && f.table.Key != nil {
+			rows, isLast, err = s.queryChunk(ctx, f)
+		}
+		return err
+	})
+	if err == nil && f.table.Key == nil {
+		rows, isLast, err = s.queryChunk(ctx, f)
+	}
+	if err != nil {
+		return err
+	}
+	source := s.readingSource("true")
+	shared := s.sender.newSource(f.table, source)
+	for _, row := range rows {
+		if s.events.IsFull() {
+			if err := s.sendBatch(ctx); err != nil {
+				return err
+			}
+			shared = s.sender.newSource(f.table, source)
+		}
+		s.events.Add(&f.table.Table, "r", nil, row, shared)
+		for _, c := range row {
+			s.events.Bytes += len(c.Text)
+		}
+	}
+	if isLast {
+		f.border.End, err = s.db.readLogEnd(ctx)
+		// The commit makes an idle server write its log past that place.
+		err = cmp.Or(err, s.db.exec(ctx, "SELECT txid_current()"))
+	} else {
+		f.border.Last = f.table.keyTexts(rows[len(rows)-1])
+	}
+	s.sync.Remember(f.SyncedTable, f.Facts, encodeState(f.border))
+	return err
+}
+
+// readingSource returns the values of the field "source" for rows that were read just now.
+func (s *syncer) readingSource(snapshot string) *[16]any {
+	values := s.sender.sourceValues(s.options.server.Database.Text, time.Now().Truncate(time.Microsecond), 0)
+	values[core.SourceSnapshot] = snapshot
+	values[sourceTransaction] = nil
+	values[sourceLSN] = int64(s.at.LSN)
+	return &values
+}
+
+func (s *syncer) planLookup(f *followed, row []cell) {
+	s.lookups[f] = append(s.lookups[f], f.table.keyTexts(row))
+	s.events.Bytes += core.BatchBytes / core.BatchRecords
+}
+
+// lookUpRows adds the present rows of the planned keys. A table that stays locked gets a new
+// generation instead, so that the other tables go on.
+func (s *syncer) lookUpRows(ctx context.Context) error {
+	end := time.Now().Add(2 * time.Second)
+	for f, keys := range s.lookups {
+		for f.TakesEvents() {
+			err := s.containFailure(ctx, f, s.inSnapshot(ctx, f, func() error { return s.addRowsOf(ctx, f, keys) }))
+			if err == nil {
+				break
+			}
+			if err != errBusy {
+				return err
+			}
+			if time.Now().After(end) && f.TakesEvents() {
+				s.sync.Outdate(f.SyncedTable, "it was locked when its changed rows had to be read")
+			}
+			delay.For(ctx, linger)
+		}
+	}
+	clear(s.lookups)
+	return nil
+}
+
+func (s *syncer) addRowsOf(ctx context.Context, f *followed, keys [][]string) error {
+	const keysMax = 500
+	t := f.table
+	source := s.sender.newSource(t, s.readingSource("false"))
+	for some := range slices.Chunk(keys, keysMax) {
+		var tuples []string
+		for i := range some {
+			tuples = append(tuples, castParameters(t, t.Key, 1+i*len(t.Key)))
+		}
+		query := fmt.Sprintf("%s WHERE (%s) IN (VALUES (%s))", f.selectFields(), t.keyList(), strings.Join(tuples, "), ("))
+		rows, _, err := s.db.queryRows(ctx, query, slices.Concat(some...), math.MaxInt)
+		if err != nil {
+			return err
+		}
+		for _, row := range rows {
+			s.events.Add(&t.Table, "u", nil, row, source)
+		}
+	}
+	return nil
+}
