@@ -35,8 +35,7 @@ type syncer struct {
 	bindings map[uint32]*binding
 	// lookups has the keys whose rows must be read before the position is stored.
 	lookups map[*followed][][]string
-	// cursors names the open cursors.
-	cursors map[*followed]string
+	cursors map[*followed]*heldCursor
 	// needsSurvey is set if the catalog has changed since the last survey.
 	needsSurvey atomic.Bool
 	// serverStart is the time at which the server has started.
@@ -63,7 +62,7 @@ func openSync(ctx context.Context, t *connect.SourceTask, o *options) (_ connect
 		}
 	}
 	s := &syncer{followed: map[*core.SyncedTable]*followed{}, lookups: map[*followed][][]string{},
-		cursors: map[*followed]string{}}
+		cursors: map[*followed]*heldCursor{}}
 	s.sync, err = core.NewSync(t, events, tablesync.Postgres)
 	if err != nil {
 		return nil, err
@@ -99,6 +98,9 @@ func (s *syncer) Poll(ctx context.Context) (connect.Batch, error) { return s.fee
 
 func (s *syncer) Close() error {
 	s.feed.Stop()
+	for _, c := range s.cursors {
+		c.endSession()
+	}
 	s.db.close()
 	return nil
 }

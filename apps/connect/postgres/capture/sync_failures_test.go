@@ -14,7 +14,7 @@ import (
 // testSyncLargeTables is S3, with writes and crashes during the readings.
 func testSyncLargeTables(r *syncRig) {
 	r.exec(plainTable, `CREATE TABLE big (id int, k text, n int, PRIMARY KEY (k, id)); SET lock_timeout = '20s';
-		INSERT INTO big SELECT i, i % 7 FROM generate_series(1, 60000) i; CREATE TABLE log AS SELECT id FROM big LIMIT 9000`)
+		INSERT INTO big SELECT i, i % 7 FROM generate_series(1, 40000) i; CREATE TABLE log AS SELECT id FROM big`)
 	r.start()
 	r.awaitPhase("t", tablestatus.Reading)
 	r.awaitPhase("log", tablestatus.Reading)
@@ -29,7 +29,7 @@ func testSyncLargeTables(r *syncRig) {
 	r.exec("UPDATE big SET n = 0 WHERE k = '1'; INSERT INTO log SELECT generate_series(1, 5000)")
 	for i := range 60 {
 		r.exec(fmt.Sprintf(`UPDATE big SET k = '0' WHERE (k, id) = ('6', %d + 6); INSERT INTO log VALUES (1);
-			DELETE FROM big WHERE (k, id) = ('3', %[1]d + 3)`, 700*i))
+			DELETE FROM big WHERE (k, id) = ('3', %[1]d + 3)`, 490*i))
 		r.step()
 		if i%12 == 4 {
 			r.start()
@@ -37,6 +37,20 @@ func testSyncLargeTables(r *syncRig) {
 	}
 	r.awaitEqual()
 	r.expectReadings("big", 1)
+}
+
+// testSyncBusyKeyless updates a table without a key before each batch.
+func testSyncBusyKeyless(r *syncRig) {
+	r.exec("CREATE TABLE t AS SELECT generate_series(1, 9000) AS id, 0 AS n")
+	r.start()
+	r.until(func() string {
+		r.exec("UPDATE t SET n = n + 1 WHERE id = 1")
+		if r.copyOf("t").endedRows == 9000 {
+			return ""
+		}
+		return "the end of a reading"
+	})
+	r.awaitEqual()
 }
 
 // testSyncOpenWriter has a transaction that writes before its table is published.

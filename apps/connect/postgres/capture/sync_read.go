@@ -36,6 +36,9 @@ type syncBorder struct {
 	// End is 0 until all rows are read, and then after all commits that they have seen.
 	End         pglogrepl.LSN `json:"end,omitempty"`
 	ServerStart string        `json:"server_start"`
+	// IsOvertaken is set after a change that a table without a key cannot take. The reading still
+	// ends, without further changes, since a busy table would otherwise never get a copy.
+	IsOvertaken bool `json:"overtaken,omitempty"`
 }
 
 // readNext ends the readings that the stream has passed, and reads a chunk of the next table.
@@ -46,14 +49,9 @@ func (s *syncer) readNext(ctx context.Context) (hasRead bool, err error) {
 	var next *followed
 	for _, t := range s.sync.Due() {
 		switch f := s.followed[t]; {
-		case f == nil, t.Phase == tablestatus.Stopped:
 		case t.Phase == tablestatus.Reading && f.border.End != 0:
 			if s.at.LSN >= f.border.End {
-				err := s.verify(ctx, f)
-				if err == nil {
-					s.sync.End(t)
-				}
-				return true, err
+				return true, s.endReading(ctx, f)
 			}
 		case t.Phase == tablestatus.Waiting && slices.ContainsFunc(f.entry.tree(), (*catalogTable).needsPublishing):
 		case next == nil || f.turnAt.Before(next.turnAt):
@@ -70,6 +68,26 @@ func (s *syncer) readNext(ctx context.Context) (hasRead bool, err error) {
 		err = nil
 	}
 	return true, err
+}
+
+func (s *syncer) endReading(ctx context.Context, f *followed) error {
+	if err := s.verify(ctx, f); err != nil || !f.TakesEvents() {
+		return err
+	}
+	s.sync.End(f.SyncedTable)
+	if f.border.IsOvertaken {
+		s.outdateKeyless(f)
+	}
+	return nil
+}
+
+func (s *syncer) outdateKeyless(f *followed) {
+	if f.Phase != tablestatus.Reading {
+		s.sync.Outdate(f.SyncedTable, "it has changed, and has no key")
+		return
+	}
+	f.border.IsOvertaken = true
+	s.sync.Remember(f.SyncedTable, f.Facts, encodeState(f.border))
 }
 
 // containFailure stops a table whose rows the server refuses. It returns errBusy if another attempt
@@ -100,6 +118,9 @@ func (s *syncer) containFailure(ctx context.Context, f *followed, err error) err
 // the snapshot, in which a table that is rewritten later would look empty.
 func (s *syncer) inSnapshot(ctx context.Context, f *followed, read func() error) (err error) {
 	defer func() {
+		if s.db.conn.PgConn().TxStatus() == 'I' {
+			return
+		}
 		ctx, cancel := context.WithTimeout(ctx, readTimeout)
 		defer cancel()
 		_, ofCommit := s.db.conn.Exec(ctx, "COMMIT")
@@ -120,8 +141,7 @@ func (s *syncer) inSnapshot(ctx context.Context, f *followed, read func() error)
 	return read()
 }
 
-// beginGeneration runs within a snapshot. A table without a key must be read in that snapshot. The
-// server copies its rows for a cursor at the commit, so the lock does not last through the reading.
+// beginGeneration runs within a snapshot.
 func (s *syncer) beginGeneration(ctx context.Context, f *followed) error {
 	end, err := s.db.readLogEnd(ctx)
 	if err != nil {
@@ -137,11 +157,9 @@ func (s *syncer) beginGeneration(ctx context.Context, f *followed) error {
 		return cmp.Or(err, errMalformed)
 	}
 	if f.table.Key == nil {
-		name := fmt.Sprint("rows_", f.entry.OID)
-		if err := s.db.exec(ctx, "DECLARE "+name+" NO SCROLL CURSOR WITH HOLD FOR "+f.selectFields()); err != nil {
+		if err := s.openCursor(ctx, f, int64(plans[0].Plan.Rows)); err != nil {
 			return err
 		}
-		s.cursors[f] = name
 	}
 	masks := f.facts.Masks
 	f.facts = s.options.factsOf(f.entry, nil)
@@ -151,20 +169,6 @@ func (s *syncer) beginGeneration(ctx context.Context, f *followed) error {
 	f.limit = 0
 	s.sync.Begin(f.SyncedTable, f.shape, int64(plans[0].Plan.Rows))
 	s.sync.Remember(f.SyncedTable, encodeState(f.facts), encodeState(f.border))
-	return nil
-}
-
-func (s *syncer) closeCursors(ctx context.Context) error {
-	const undefinedCursor = "34000"
-	for f, name := range s.cursors {
-		if f.Phase == tablestatus.Reading && f.border.End == 0 && s.followed[f.SyncedTable] == f {
-			continue
-		}
-		delete(s.cursors, f)
-		if err := s.db.exec(ctx, "CLOSE "+name); err != nil && postgres.SQLState(err) != undefinedCursor {
-			return err
-		}
-	}
 	return nil
 }
 
@@ -217,15 +221,20 @@ func (d *database) queryRows(ctx context.Context, query string, args []string, b
 // queryChunk returns the rows after the border.
 func (s *syncer) queryChunk(ctx context.Context, f *followed) (rows [][]cell, isLast bool, err error) {
 	t, limit := f.table, cmp.Or(f.limit, chunkRowsFirst)
-	query, bytesMax := fmt.Sprintf("FETCH %d FROM %s", limit, s.cursors[f]), math.MaxInt
-	if t.Key != nil {
-		query, bytesMax = f.selectFields(), 2*chunkBytes
+	session, query, bytesMax := s.db, f.selectFields(), 2*chunkBytes
+	if c := s.cursors[f]; c != nil {
+		query, bytesMax = fmt.Sprintf("FETCH %d FROM %s", limit, c.name), math.MaxInt
+		session, err = c.session(s.db)
+		if err != nil {
+			return nil, false, err
+		}
+	} else {
 		if f.border.Last != nil {
 			query += fmt.Sprintf(" WHERE (%s) > (%s)", t.keyList(), castParameters(t, t.Key, 1))
 		}
 		query += fmt.Sprintf(" ORDER BY %s FETCH FIRST %d ROWS WITH TIES", t.keyList(), limit)
 	}
-	rows, bytes, err := s.db.queryRows(ctx, query, f.border.Last, bytesMax)
+	rows, bytes, err := session.queryRows(ctx, query, f.border.Last, bytesMax)
 	f.limit = min(16*limit, chunkRowsMax, chunkBytes/(bytes/(len(rows)+1)+1)+1)
 	return rows, len(rows) < limit && bytes < bytesMax, err
 }
@@ -234,15 +243,17 @@ func (s *syncer) queryChunk(ctx context.Context, f *followed) (rows [][]cell, is
 func (s *syncer) addChunk(ctx context.Context, f *followed) (err error) {
 	var rows [][]cell
 	var isLast bool
-	err = s.inSnapshot(ctx, f, func() (err error) {
-		if f.Phase == tablestatus.Waiting {
-			err = s.beginGeneration(ctx, f)
-		}
-		if err == nil && f.table.Key != nil {
-			rows, isLast, err = s.queryChunk(ctx, f)
-		}
-		return err
-	})
+	if s.cursors[f] == nil {
+		err = s.inSnapshot(ctx, f, func() (err error) {
+			if f.Phase == tablestatus.Waiting {
+				err = s.beginGeneration(ctx, f)
+			}
+			if err == nil && f.table.Key != nil {
+				rows, isLast, err = s.queryChunk(ctx, f)
+			}
+			return err
+		})
+	}
 	if err == nil && f.table.Key == nil {
 		rows, isLast, err = s.queryChunk(ctx, f)
 	}

@@ -127,7 +127,7 @@ func (s *syncer) applyOutput(ctx context.Context, lsn pglogrepl.LSN, data []byte
 
 // receiverOf returns the table whose generation needs the transaction's changes to an OID, or nil.
 func (s *syncer) receiverOf(oid uint32) *followed {
-	if f := s.byStore[oid]; f != nil && f.TakesEvents() && f.facts.needs(&s.transaction, oid) {
+	if f := s.byStore[oid]; f != nil && f.TakesEvents() && !f.border.IsOvertaken && f.facts.needs(&s.transaction, oid) {
 		return f
 	}
 	return nil
@@ -225,7 +225,7 @@ func (s *syncer) applyRows(ctx context.Context, lsn pglogrepl.LSN, m *message) e
 	needsLookup := b.needsLookup || after != nil && t.lacksValues(after)
 	switch {
 	case t.Key == nil && (before != nil || needsLookup):
-		s.sync.Outdate(f.SyncedTable, "it has changed, and has no key")
+		s.outdateKeyless(f)
 	case t.lacksKey(before) || t.lacksKey(after):
 		s.sync.Outdate(f.SyncedTable, "a change has lacked a part of the key")
 	default:

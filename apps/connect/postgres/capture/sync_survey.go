@@ -151,7 +151,7 @@ func (s *syncer) migrate(ctx context.Context, f *followed, old syncFacts, end pg
 			changes = append(changes, f.table.Fill(shape, i, fill))
 		}
 	}
-	if s.cursors[f] != "" && !slices.Equal(old.Columns, f.facts.Columns) {
+	if s.cursors[f] != nil && !slices.Equal(old.Columns, f.facts.Columns) {
 		changes = append(changes, core.NotUnderstood.Because("it was altered while it was read"))
 	}
 	for _, p := range f.entry.tree()[1:] {

@@ -32,6 +32,7 @@ func TestSyncSource(t *testing.T) {
 		"series":  testSyncSeries, "large": testSyncLargeTables, "secrets": testSyncSecrets, "gaps": testSyncGaps,
 		"dropped": testSyncDroppedTable, "refusals": testSyncRefusals, "remove": testSyncRemove,
 		"writer": testSyncOpenWriter, "switched": testSyncSwitched, "random": testSyncRandomColumns,
+		"busy": testSyncBusyKeyless,
 	} {
 		running.Go(func() error {
 			t.Run(name, func(t *testing.T) { run(newSyncRig(t, server, name)) })
@@ -54,6 +55,8 @@ type replayed struct {
 	shape    *tablesync.Shape
 	rows     map[string]map[string]json.RawMessage
 	readings int
+	// endedRows counts the rows at the end of the reading.
+	endedRows int
 }
 
 func newSyncRig(t *testing.T, server *servers.Postgres, name string) *syncRig {
@@ -140,6 +143,8 @@ func (c *replayed) applyMarker(m *tablesync.Marker, at tablesync.Position) {
 		c.Sequence--
 	case tablesync.Begin:
 		*c = replayed{Position: at, shape: m.Shape, rows: map[string]map[string]json.RawMessage{}, readings: c.readings + 1}
+	case tablesync.End:
+		c.endedRows = len(c.rows)
 	case tablesync.Reshape:
 		for _, row := range c.rows {
 			maps.DeleteFunc(row, func(name string, _ json.RawMessage) bool { return m.Shape.Column(name) == nil })
