@@ -60,8 +60,8 @@ func TestCapture(t *testing.T) {
 		"prepublished": testNewTablesOfAUsersPublication, "older": testOlderOffsetKeepsItsSnapshots,
 		"corrected": testEarlyChangesAreCorrected, "writer": testEarlyWriterIsAwaited,
 		"early": testEarlyChangesUnderCrashes, "added": testTableAddedToTheListsIsNotRead,
-		"ahead": testCorrectionAheadOfTheStream,
-		"amid":  testTableCreatedDuringASnapshot, "surrogate": testIncrementalWithoutPrimaryKey,
+		"ahead": testCorrectionAheadOfTheStream, "unsent": testUnsentValues,
+		"amid": testTableCreatedDuringASnapshot, "surrogate": testIncrementalWithoutPrimaryKey,
 	} {
 		running.Go(func() error {
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })

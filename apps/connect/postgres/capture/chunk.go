@@ -164,3 +164,12 @@ func (d *database) streamsGenerated(l *listed) bool {
 	const versionMin = 180000
 	return d.version >= versionMin && slices.ContainsFunc(l.attributes, func(a attribute) bool { return slices.Contains(l.columns, a.Generated) })
 }
+
+func (d *database) unsentColumns(l *listed) (names []string) {
+	for _, a := range l.attributes {
+		if a.Generated != "" && a.Type != 0 && d.AllowsColumn(l.names, a.Generated) && !d.streamsGenerated(l) {
+			names = append(names, l.String()+"."+a.Generated)
+		}
+	}
+	return names
+}

@@ -79,6 +79,8 @@ type layout struct {
 	KeySchema uint32 `json:"key_schema,omitempty"`
 	// KeyForm is a hash of what its values depend on.
 	KeyForm uint32 `json:"key_form,omitempty"`
+	// KeyVersions is a hash of the versions of the key's columns. It is 0 in older offsets.
+	KeyVersions uint32 `json:"key_versions,omitempty"`
 	// Excluded has the columns that column.exclude.list or a mask has matched.
 	Excluded exclusions `json:"excluded,omitempty"`
 	// Unlogged has the OIDs of its unlogged partitions.
@@ -118,6 +120,8 @@ func (o *options) nextLayout(old layout, t *listed) layout {
 	next.Excluded = o.nextExclusions(old.Excluded, t)
 	next.KeySchema = cmp.Or(keySchemaOf(t.attributes), old.KeySchema)
 	next.KeyForm = cmp.Or(o.keyForm(t), old.KeyForm)
+	isOutsideKey := func(a attribute) bool { return a.Key == "" }
+	next.KeyVersions = versionsOf(slices.DeleteFunc(slices.Clone(t.attributes), isOutsideKey))
 	next.Unlogged = t.unloggedParts()
 	next.Enums = enumLayouts(t.attributes)
 	next.Key = cmp.Or(t.keyIndex, old.Key)

@@ -222,3 +222,13 @@ func testGainedIdentity(r *rig) {
 	r.await("the report in the offset", func() bool { return r.offsets[0].Position["missing_deletes"] != nil })
 	r.contains(r.detail("missing deletes"), "public.a (updates and deletes have no events")
 }
+
+func testUnsentValues(r *rig) {
+	r.exec("CREATE TABLE a (id int PRIMARY KEY, n int, g int GENERATED ALWAYS AS (n) STORED); INSERT INTO a VALUES (1)")
+	r.start()
+	r.take(1)
+	r.contains(r.detail("generated columns"), "public.a.g")
+	r.exec("ALTER TABLE a ALTER id TYPE int USING id + 1")
+	r.take(1)
+	r.contains(r.detail("missing deletes"), "public.a (only if USING")
+}

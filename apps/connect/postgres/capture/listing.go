@@ -45,6 +45,8 @@ type listed struct {
 	obstacle string
 	// unsentKey is why its changes can lack their old key, or empty.
 	unsentKey string
+	// unsentColumns has the wanted generated columns that its changes lack, with the table's name.
+	unsentColumns []string
 	// isOwned is set if the user can add it to a publication.
 	isOwned bool
 
@@ -195,7 +197,7 @@ func sorted(tables map[uint32]*listed) []*listed {
 
 // facts returns what an operator should know about the tables, by the names in the status.
 func (l *listing) facts() map[string]string {
-	var keyless, unsent, limited, uncaptured []string
+	var keyless, unsent, limited, uncaptured, generated []string
 	for _, t := range sorted(l.captured) {
 		switch {
 		case t.hasIdentity:
@@ -210,6 +212,7 @@ func (l *listing) facts() map[string]string {
 		if t.unsentKey != "" {
 			unsent = append(unsent, t.unsentKey)
 		}
+		generated = append(generated, t.unsentColumns...)
 		if t.isLimited {
 			limited = append(limited, t.String())
 		}
@@ -221,6 +224,7 @@ func (l *listing) facts() map[string]string {
 		"tables":            fmt.Sprint(len(l.captured)),
 		"inserts only":      core.Abridge(keyless, ": updates and deletes are not captured without a primary key or REPLICA IDENTITY FULL"),
 		"key not sent":      core.Abridge(unsent, ""),
+		"generated columns": core.Abridge(generated, ": changes lack them, so compute them in copies or use table.sync"),
 		"not captured":      core.Abridge(uncaptured, ""),
 		"excludes nothing":  core.Abridge(l.unmatched, ": no column matches this in column.exclude.list or a mask, as SCHEMA.TABLE.COLUMN"),
 		"waits for tables":  core.Abridge(l.absent, ": no table has this name yet, as SCHEMA.TABLE"),

@@ -221,6 +221,7 @@ func (d *database) list(ctx context.Context, p *publication, mayAlter bool, begu
 	}
 	for _, t := range l.captured {
 		t.unsentKey = d.unsentKey(t, all)
+		t.unsentColumns = d.unsentColumns(t)
 	}
 	if d.behavior.reportsGaps && !d.manages(p) && !p.isAllTables {
 		if err := d.findBornPublished(ctx, p, l.captured, begun); err != nil {

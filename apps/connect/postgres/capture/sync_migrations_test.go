@@ -73,11 +73,13 @@ func harmfulMigrations() map[string][2]string {
 		"returned": {enumTable, "ALTER TYPE e RENAME VALUE 'x' TO 'z' / INSERT INTO t VALUES (3, 'z') / " +
 			"ALTER TYPE e RENAME VALUE 'z' TO 'x'"},
 		"prisma": {enumTable, "DROP DOMAIN d CASCADE; UPDATE t SET a = 'y'; CREATE TYPE n AS ENUM ('y', 'z'); " +
-			"ALTER TABLE t ALTER a TYPE n USING a::text::n; DROP TYPE e; ALTER TYPE n RENAME TO e; INSERT INTO t VALUES (3, 'z')"},
+			"ALTER TABLE t ALTER a TYPE n USING a::text::n; DROP TYPE e; ALTER TYPE n RENAME TO e; " +
+			"INSERT INTO t VALUES (3, 'z')"},
 		"detached": {partedTable, "ALTER TABLE t DETACH PARTITION p"},
-		"attached": {partedTable, "CREATE TABLE n (LIKE t); INSERT INTO n VALUES (30) / ALTER TABLE t ATTACH PARTITION n DEFAULT"},
-		"expired":  {partedTable, "DROP TABLE p"},
-		"emptied":  {partedTable, "TRUNCATE q"},
+		"attached": {partedTable, "CREATE TABLE n (LIKE t); INSERT INTO n VALUES (30) / " +
+			"ALTER TABLE t ATTACH PARTITION n DEFAULT"},
+		"expired": {partedTable, "DROP TABLE p"},
+		"emptied": {partedTable, "TRUNCATE q"},
 		"parted": {partedTable, newPartition + "INSERT INTO t VALUES (21); ALTER TABLE t DROP CONSTRAINT t_pkey; " +
 			"UPDATE t SET a = 'n'"},
 		"pruned": {keylessTable, "INSERT INTO t VALUES (1, 1) / DELETE FROM t WHERE b = 2 / INSERT INTO t VALUES (1, 1)"},
