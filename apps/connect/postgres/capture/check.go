@@ -211,6 +211,11 @@ func (d *database) addSideEffects(ctx context.Context, facts map[string]string, 
 
 func remove(ctx context.Context, t *connect.Task) error {
 	return visit(ctx, t, func(d *database) error {
+		if tablesync.IsOn(t.Config) {
+			if _, err := d.readOwnSlot(ctx, len(d.ownPositions()) > 0); err != nil {
+				return err
+			}
+		}
 		if err := d.dropOwn(ctx); err != nil {
 			return err
 		}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -112,7 +114,7 @@ func (s *syncer) runSlots(ctx context.Context) error {
 	}
 	for failure := error(nil); ; delay.For(ctx, idleTick) {
 		gap, err := s.findGap(ctx)
-		if err != nil || failure != nil && gap == "" {
+		if err != nil || (failure != nil && gap == "") {
 			return cmp.Or(failure, err)
 		}
 		if gap != "" {
@@ -135,7 +137,7 @@ func (s *syncer) findGap(ctx context.Context) (string, error) {
 	if err := s.db.endEarlierSessions(ctx); err != nil {
 		return "", err
 	}
-	state, err := s.db.readOwnSlot(ctx)
+	state, err := s.db.readOwnSlot(ctx, s.at.Slot == s.options.slot)
 	if err != nil {
 		return "", err
 	}
@@ -150,14 +152,22 @@ func (s *syncer) findGap(ctx context.Context) (string, error) {
 	return gap, err
 }
 
-// readOwnSlot returns an error if the slot belongs to another reader.
-func (d *database) readOwnSlot(ctx context.Context) (slot, error) {
+// readOwnSlot returns an error if the slot may belong to another reader, since a sync drops it.
+func (d *database) readOwnSlot(ctx context.Context, hasOffset bool) (slot, error) {
 	p, err := d.findPublication(ctx)
 	if err != nil {
 		return slot{}, err
 	}
 	state, err := d.readSlot(ctx)
-	return state, cmp.Or(err, d.checkOwner(state, p))
+	if err := cmp.Or(err, d.checkOwner(state, p)); err != nil {
+		return state, err
+	}
+	isMarked := p.marks[d.ledgerName()] != "" || slices.Contains(slices.Collect(maps.Values(p.marks)), d.mark())
+	if state.exists && !hasOffset && !isMarked {
+		err = connect.Invalid("slot.name", "the slot %s may belong to another program: "+
+			"choose another name, or run SELECT pg_drop_replication_slot('%[1]s')", d.slot)
+	}
+	return state, err
 }
 
 // replaceSlot ends all generations. The publication gets its new revision first, so the gap
@@ -247,7 +257,7 @@ func (s *syncer) sendBatch(ctx context.Context) error {
 	if err := s.lookUpRows(ctx); err != nil {
 		return err
 	}
-	if unseen := len(s.at.Sync.Unseen); unseen > unseenMax || unseen > 0 && len(s.events.Records) == 0 {
+	if unseen := len(s.at.Sync.Unseen); unseen > unseenMax || (unseen > 0 && len(s.events.Records) == 0) {
 		if _, err := s.readVisible(ctx); err != nil {
 			return err
 		}

@@ -179,7 +179,8 @@ func (t *catalogTable) from() string {
 func (t *catalogTable) storesRows() bool { return t.Kind != "p" }
 
 func (t *catalogTable) equals(other *catalogTable) bool {
-	return other != nil && t.text == other.text && slices.EqualFunc(t.partitions, other.partitions, (*catalogTable).equals)
+	return other != nil && t.text == other.text &&
+		slices.EqualFunc(t.partitions, other.partitions, (*catalogTable).equals)
 }
 
 // tree returns the table, and its partitions of all levels.

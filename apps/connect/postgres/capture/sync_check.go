@@ -11,16 +11,20 @@ import (
 )
 
 func checkSyncSettings(c connect.Config) error {
-	return tablesync.Forbid(c, "publication.autocreate.mode=filtered", "publish.via.partition.root=true", autosetSetting,
-		"logical.messages=false", "heartbeat.action.query", "stream.new.tables=false", "snapshot.altered.tables=true")
+	return tablesync.Forbid(c, "publication.autocreate.mode=filtered", "publish.via.partition.root=true",
+		autosetSetting,
+		"logical.messages=false", "heartbeat.action.query", "stream.new.tables=false",
+		"snapshot.altered.tables=true")
 }
 
 // checkSync names everything that would keep a table from being synced. It writes nothing.
 func (d *database) checkSync(ctx context.Context) error {
 	const errorsMax = 30
-	state, ofSlot := d.readOwnSlot(ctx)
+	positions := d.ownPositions()
+	state, ofSlot := d.readOwnSlot(ctx, len(positions) > 0)
 	errs := append(d.checkSyncServer(ctx, state), ofSlot)
-	if d.hasSynced() { // a table then stops by itself, and must not keep the others from starting
+	// After the first start, a table stops by itself and must not keep the others from starting.
+	if slices.ContainsFunc(positions, func(at connect.Fields) bool { return at["sync"] != nil }) {
 		return errors.Join(errs...)
 	}
 	all, err := d.readCatalog(ctx)
@@ -44,9 +48,12 @@ func (d *database) checkSync(ctx context.Context) error {
 	return errors.Join(append(errs, d.CheckTopicNames(names))...)
 }
 
-func (o *options) hasSynced() bool {
-	isOfSync := func(at connect.Fields) bool { return at["sync"] != nil }
-	return o.findPositions != nil && slices.ContainsFunc(o.findPositions("slot", o.slot)[o.connector], isOfSync)
+// ownPositions returns the connector's offsets that name its slot.
+func (o *options) ownPositions() []connect.Fields {
+	if o.findPositions == nil {
+		return nil
+	}
+	return o.findPositions("slot", o.slot)[o.connector]
 }
 
 func (d *database) checkSyncServer(ctx context.Context, state slot) []error {

@@ -131,7 +131,7 @@ func (c *syncColumn) continueFrom(old syncColumn, end pglogrepl.LSN) core.Change
 }
 
 func isSameType(a, b uint32) bool {
-	return a == b || min(a, b) == pgtype.TextOID && max(a, b) == pgtype.VarcharOID
+	return a == b || (min(a, b) == pgtype.TextOID && max(a, b) == pgtype.VarcharOID)
 }
 
 // matchColumns returns each column's place in the changes of a commit, or -1. It fails unless that
@@ -146,10 +146,12 @@ func (f *syncFacts) matchColumns(sent []*pglogrepl.RelationMessageColumn, commit
 			return s.Name == c.Name && isSameType(s.DataType, c.Type)
 		})
 		isSent := places[i] >= 0
-		if c.IsDropped && !isAltered || c.Generated != "" && !isSent {
+		if (c.IsDropped && !isAltered) || (c.Generated != "" && !isSent) {
 			continue
 		}
-		if !isSent && !c.IsDropped && commit >= c.Added || isSent && isAltered && places[i] != matched {
+		isMissing := !isSent && !c.IsDropped && commit >= c.Added
+		isMoved := isSent && isAltered && places[i] != matched
+		if isMissing || isMoved {
 			return nil, false
 		}
 		if isSent {

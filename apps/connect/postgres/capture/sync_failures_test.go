@@ -163,6 +163,12 @@ func testSyncRefusals(r *syncRig) {
 		r.contains(err, want)
 	}
 	r.contains(check(r.Context(), r.task("logical.messages=true")), "cannot be combined with table.sync")
+	r.exec("SELECT pg_create_logical_replication_slot('idle', 'pgoutput')")
+	r.start("slot.name=idle")
+	for _, err := range []error{r.failure(), check(r.Context(), r.task()), remove(r.Context(), r.task())} {
+		r.contains(err, "the slot idle may belong to another program")
+	}
+	r.exec("SELECT pg_drop_replication_slot('idle')")
 	r.equal(r.value("SELECT count(*) FROM pg_publication"), "0")
 	r.exec(append(remedies, "DROP TABLE v")...)
 	r.must(check(r.Context(), r.task("database.user=syncer")))

@@ -19,13 +19,13 @@ type guard struct {
 	// Live has the numbers of the protected columns that are not dropped.
 	Live      []int      `json:"live,omitempty"`
 	Protected exclusions `json:"protected,omitempty"`
-	// Doubts has the columns that may be copies of protected columns.
-	Doubts exclusions `json:"doubts,omitempty"`
+	// Suspects has the columns that may be copies of protected columns.
+	Suspects exclusions `json:"suspects,omitempty"`
 }
 
-func (g guard) describeDoubt() string {
+func (g guard) describeSuspect() string {
 	for i, name := range g.Columns {
-		if e, has := g.Doubts[i+1]; has {
+		if e, has := g.Suspects[i+1]; has {
 			return fmt.Sprintf("%s.%s may be a copy of %s, which is excluded or masked: "+
 				"exclude or mask it too, or put it in %s", g.Table, name, e, allowedSetting)
 		}
@@ -105,16 +105,16 @@ func (p *position) updateGuards(o *options, all []*catalogTable) map[uint32]guar
 		if !isKnown {
 			old = byName[g.Table]
 		}
-		g.doubtSuccessors(o, old, t)
+		g.suspectSuccessors(o, old, t)
 		for i, c := range t.Columns {
 			if e, isSecret := secrets[strings.ToLower(c.Name)]; isSecret && t.OID > p.Sync.Newest {
-				g.Doubts[i+1] = e
+				g.Suspects[i+1] = e
 			}
 			if c.IsDropped || g.Protected[i+1] != (exclusion{}) || o.allowed.Match(g.Table+"."+c.Name) {
-				delete(g.Doubts, i+1)
+				delete(g.Suspects, i+1)
 			}
 		}
-		if len(g.Protected)+len(g.Doubts) > 0 || old.Columns != nil {
+		if len(g.Protected)+len(g.Suspects) > 0 || old.Columns != nil {
 			kept = append(kept, g)
 		}
 	}
@@ -124,7 +124,7 @@ func (p *position) updateGuards(o *options, all []*catalogTable) map[uint32]guar
 
 func (o *options) nextGuard(old guard, t *catalogTable) guard {
 	g := guard{OID: t.OID, Table: t.String(), Protected: o.protectedColumns(old.Protected, t),
-		Doubts: o.inForce(old.Doubts)}
+		Suspects: o.inForce(old.Suspects)}
 	for i, c := range t.Columns {
 		if _, isProtected := g.Protected[i+1]; isProtected && !c.IsDropped {
 			g.Live = append(g.Live, i+1)
@@ -147,9 +147,9 @@ func (g guard) addSecrets(o *options, secrets map[string]exclusion) {
 	}
 }
 
-// doubtSuccessors notes each new column whose name contains a protected name, or that has appeared
+// suspectSuccessors notes each new column whose name contains a protected name, or that appeared
 // while a protected column of its type has vanished. old is for the same table or the same name.
-func (g guard) doubtSuccessors(o *options, old guard, t *catalogTable) {
+func (g guard) suspectSuccessors(o *options, old guard, t *catalogTable) {
 	secrets := map[string]exclusion{}
 	old.addSecrets(o, secrets)
 	for i, c := range t.Columns {
@@ -162,8 +162,8 @@ func (g guard) doubtSuccessors(o *options, old guard, t *catalogTable) {
 		}
 		for _, secret := range slices.Sorted(maps.Keys(secrets)) {
 			e := secrets[secret]
-			if strings.Contains(name, secret) || isSameType(c.Type, e.Type) && old.hasLive(e) && !g.hasLive(e) {
-				g.Doubts[i+1] = e
+			if strings.Contains(name, secret) || (isSameType(c.Type, e.Type) && old.hasLive(e) && !g.hasLive(e)) {
+				g.Suspects[i+1] = e
 			}
 		}
 	}

@@ -107,11 +107,12 @@ func (d *database) restoreIdentity(ctx context.Context, t *catalogTable, former 
 	} else if former.Kind == "n" {
 		identity, identifies = "NOTHING", false
 	}
-	if err != nil || isPublished && !identifies {
+	if err != nil || (isPublished && !identifies) {
 		return err
 	}
 	for failures := 0; ; failures++ {
-		err := d.alterLocked(ctx, t, "ACCESS EXCLUSIVE", "ALTER TABLE "+t.from()+" REPLICA IDENTITY "+identity, failures)
+		err := d.alterLocked(ctx, t, "ACCESS EXCLUSIVE",
+			"ALTER TABLE "+t.from()+" REPLICA IDENTITY "+identity, failures)
 		if postgres.SQLState(err) != lockTimeout || failures == attemptsMax || !delay.For(ctx, time.Second/2) {
 			return err
 		}

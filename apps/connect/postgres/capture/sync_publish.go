@@ -137,7 +137,7 @@ func (p *publisher) publishChosen(ctx context.Context, all []*catalogTable) (has
 	}
 	var due []*catalogTable
 	for _, t := range all {
-		pending[t.OID] = wanted[t.OID] && t.needsPublishing() || !wanted[t.OID] && t.Member != 0
+		pending[t.OID] = (wanted[t.OID] && t.needsPublishing()) || (!wanted[t.OID] && t.Member != 0)
 		if pending[t.OID] && time.Now().After(p.failures[t.OID].retryAt) {
 			due = append(due, t)
 		}
@@ -149,7 +149,9 @@ func (p *publisher) publishChosen(ctx context.Context, all []*catalogTable) (has
 	if err := p.noteIdentities(ctx, all, due); err != nil {
 		return false, err
 	}
-	slices.SortStableFunc(due, func(a, b *catalogTable) int { return p.failures[a.OID].count - p.failures[b.OID].count })
+	slices.SortStableFunc(due, func(a, b *catalogTable) int {
+		return p.failures[a.OID].count - p.failures[b.OID].count
+	})
 	for end := time.Now().Add(time.Second); len(due) > 0 && time.Now().Before(end); due = due[1:] {
 		t, count := due[0], p.failures[due[0].OID].count
 		switch err := p.publishTable(ctx, t, count); {

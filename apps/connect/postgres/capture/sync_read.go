@@ -98,7 +98,7 @@ func (s *syncer) containFailure(ctx context.Context, f *followed, err error) err
 	switch {
 	case state == lockTimeout || state == deadlock:
 		return errBusy
-	case state == "" && err != errStale || s.db.conn.IsClosed():
+	case (state == "" && err != errStale) || s.db.conn.IsClosed():
 		return err
 	}
 	if err := s.survey(ctx); err != nil {
@@ -331,7 +331,8 @@ func (s *syncer) addRowsOf(ctx context.Context, f *followed, keys [][]string) er
 		for i := range some {
 			tuples = append(tuples, castParameters(t, t.Key, 1+i*len(t.Key)))
 		}
-		query := fmt.Sprintf("%s WHERE (%s) IN (VALUES (%s))", f.selectFields(), t.keyList(), strings.Join(tuples, "), ("))
+		query := fmt.Sprintf("%s WHERE (%s) IN (VALUES (%s))",
+			f.selectFields(), t.keyList(), strings.Join(tuples, "), ("))
 		rows, _, err := s.db.queryRows(ctx, query, slices.Concat(some...), math.MaxInt)
 		if err != nil {
 			return err

@@ -222,7 +222,7 @@ func (s *syncer) applyRows(ctx context.Context, lsn pglogrepl.LSN, m *message) e
 		return err
 	}
 	t := f.table
-	needsLookup := b.needsLookup || after != nil && t.lacksValues(after)
+	needsLookup := b.needsLookup || (after != nil && t.lacksValues(after))
 	switch {
 	case t.Key == nil && (before != nil || needsLookup):
 		s.outdateKeyless(f)

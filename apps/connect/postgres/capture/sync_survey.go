@@ -96,7 +96,7 @@ func (s *syncer) followedAs(t *catalogTable) *followed {
 	}
 	// A server that restarts can lose asynchronous commits that a chunk has seen.
 	if f.Phase == tablestatus.Reading && (json.Unmarshal(f.Border, &f.border) != nil ||
-		f.border.ServerStart != s.serverStart || f.Shape.Key == nil && f.border.End == 0) {
+		f.border.ServerStart != s.serverStart || (f.Shape.Key == nil && f.border.End == 0)) {
 		s.sync.Outdate(synced, "its reading was interrupted")
 	}
 	return f
@@ -105,8 +105,8 @@ func (s *syncer) followedAs(t *catalogTable) *followed {
 // reconcile gives a table its entry in a catalog that was read before a place in the log.
 func (s *syncer) reconcile(ctx context.Context, f *followed, t *catalogTable, g guard, end pglogrepl.LSN) error {
 	isStopped := f.Phase == tablestatus.Stopped
-	if doubt := g.describeDoubt(); doubt != "" {
-		s.sync.Stop(f.SyncedTable, doubt)
+	if cause := g.describeSuspect(); cause != "" {
+		s.sync.Stop(f.SyncedTable, cause)
 		return nil
 	}
 	if t.equals(f.entry) && (!isStopped || time.Now().Before(f.retryAt)) {
@@ -208,7 +208,8 @@ func (d *database) describeSynced(ctx context.Context, entry *catalogTable, prot
 	}
 	key := entry.Key.Columns
 	if !entry.Key.IsPrimary && slices.ContainsFunc(key, func(number int) bool {
-		return protected[number] != exclusion{} || !d.AllowsColumn([]string{entry.String()}, entry.Columns[number-1].Name)
+		return protected[number] != exclusion{} ||
+			!d.AllowsColumn([]string{entry.String()}, entry.Columns[number-1].Name)
 	}) {
 		key = nil
 	}
@@ -244,7 +245,8 @@ func (t *table) checkSyncedFields() error {
 	for _, i := range t.Fields {
 		name := strings.TrimRight(t.columns[i].dataType.syncName(), "[]")
 		if strings.HasPrefix(name, "reg") || name == "aclitem" {
-			return errors.New(t.columns[i].Name + " has the type " + name + ", whose values change without events" + remedy)
+			return errors.New(t.columns[i].Name + " has the type " + name +
+				", whose values change without events" + remedy)
 		}
 	}
 	return nil

@@ -77,7 +77,9 @@ func (r *syncRig) start(settings ...string) {
 	r.settings = append(r.settings, settings...)
 	source, err := open(context.Background(), &connect.SourceTask{Task: *r.task(), Offsets: slices.Clone(r.offsets),
 		IsCompacted: func(context.Context, string) (bool, error) { return false, nil },
-		ReadTopic:   func(context.Context, string, int64, func([]byte)) (int64, error) { return 0, connect.ErrNoTopic }})
+		ReadTopic: func(context.Context, string, int64, func([]byte)) (int64, error) {
+			return 0, connect.ErrNoTopic
+		}})
 	r.must(err)
 	r.source = source
 }
@@ -87,7 +89,9 @@ func (r *syncRig) step() {
 	earlier := r.offsets
 	r.must(r.poll())
 	for _, o := range earlier {
-		if !slices.ContainsFunc(r.offsets, func(n connect.Offset) bool { return maps.Equal(n.Partition, o.Partition) }) {
+		if !slices.ContainsFunc(r.offsets, func(n connect.Offset) bool {
+			return maps.Equal(n.Partition, o.Partition)
+		}) {
 			r.offsets = append(r.offsets, o)
 		}
 	}
@@ -142,7 +146,8 @@ func (c *replayed) applyMarker(m *tablesync.Marker, at tablesync.Position) {
 	case tablesync.Notice:
 		c.Sequence--
 	case tablesync.Begin:
-		*c = replayed{Position: at, shape: m.Shape, rows: map[string]map[string]json.RawMessage{}, readings: c.readings + 1}
+		*c = replayed{Position: at, shape: m.Shape, rows: map[string]map[string]json.RawMessage{},
+			readings: c.readings + 1}
 	case tablesync.End:
 		c.endedRows = len(c.rows)
 	case tablesync.Reshape:
@@ -210,7 +215,8 @@ func (r *syncRig) awaitRows(table, query string) {
 		r.Helper()
 		r.awaitPhase(table, tablestatus.Following)
 		if got := lines(slices.Collect(maps.Values(c.rows))); !slices.Equal(got, want) {
-			return fmt.Sprintf("%s has %d rows of %d:\n%.400s\n%.400s", table, len(got), len(want), fmt.Sprint(got), want)
+			return fmt.Sprintf("%s has %d rows of %d:\n%.400s\n%.400s",
+				table, len(got), len(want), fmt.Sprint(got), want)
 		}
 		return ""
 	})
