@@ -41,12 +41,14 @@ records copied since the tasks were last moved or restarted, and LAG is the numb
 func connectorRow(s client.Status) []any {
 	state, failure := s.Connector.State, s.Connector.Trace
 	var trouble string
+	var synced tablestatus.Syncs
 	var running, records int64
 	for _, t := range s.Tasks {
 		records += t.Records
 		switch t.State {
 		case worker.Running:
 			running++
+			synced.Add(t.Details)
 			trouble = cmp.Or(trouble, t.Details["outage"], t.Details["blocked"], recentError(t),
 				tablestatus.Loss(t.Details))
 		case worker.Failed:
@@ -54,7 +56,7 @@ func connectorRow(s client.Status) []any {
 			failure = cmp.Or(failure, t.Trace)
 		}
 	}
-	failure, _, _ = strings.Cut(cmp.Or(failure, trouble), "\n")
+	failure, _, _ = strings.Cut(cmp.Or(failure, synced.Trouble(), trouble), "\n")
 	return []any{s.Name, s.Type, state, fmt.Sprintf("%d/%d", running, len(s.Tasks)), records, sinkLag(s), dash(text.Clip(failure, 100))}
 }
 
@@ -88,7 +90,14 @@ func newConnectStatus() *cobra.Command {
 			return err
 		}
 		if w.json {
-			return w.printJSON(w.command.OutOrStdout(), c)
+			var synced tablestatus.Syncs
+			for _, t := range c.Status.Tasks {
+				synced.Add(t.Details)
+			}
+			return w.printJSON(w.command.OutOrStdout(), struct {
+				client.Connector
+				Tables []tablestatus.Row `json:"synced_tables,omitempty"`
+			}{c, synced.Rows(time.Now())})
 		}
 		return printConnector(w.command.OutOrStdout(), c)
 	})
@@ -132,8 +141,9 @@ func printConnectorTasks(out io.Writer, tasks []client.TaskStatus) error {
 		}
 	})
 	tables := tablestatus.Tables{}
+	var synced tablestatus.Syncs
 	for _, t := range tasks {
-		for _, name := range slices.Sorted(maps.Keys(tables.Add(t.Details))) {
+		for _, name := range slices.Sorted(maps.Keys(tables.Add(synced.Add(t.Details)))) {
 			printEscaped(out, "task %d, %s: %s\n", t.ID, name, t.Details[name])
 		}
 		if t.LastError != "" {
@@ -142,6 +152,10 @@ func printConnectorTasks(out io.Writer, tasks []client.TaskStatus) error {
 		} else if t.Trace != "" {
 			printEscaped(out, "task %d, error: %v\n", t.ID, errors.New(t.Trace))
 		}
+	}
+	if len(synced.Tables) > 0 {
+		fmt.Fprintln(out)
+		err = cmp.Or(err, synced.Print(out, time.Now()))
 	}
 	return cmp.Or(err, printSinkTables(out, tables))
 }

@@ -70,6 +70,7 @@ func TestConnectListShowsTroubleOfARunningTask(t *testing.T) {
 	for want, task := range map[string]client.TaskStatus{
 		"since noon":    {Details: map[string]string{"blocked": "since noon"}},
 		"lost: some":    {Details: map[string]string{"lost": "some"}},
+		"stopped: why":  {Details: map[string]string{"sync a": "following", "sync b": "stopped: why"}},
 		" ago: timeout": {LastError: "timeout", LastErrorTime: time.Now()},
 		"-":             {LastError: "timeout", LastErrorTime: time.Now().Add(-time.Hour)},
 	} {

@@ -45,6 +45,9 @@ type StartTraces func(*slog.Logger) (provider trace.TracerProvider, flush func()
 // UsageError is an error in the command line.
 type UsageError struct{ error }
 
+// Usage marks an error as a [UsageError].
+func Usage(err error) error { return UsageError{err} }
+
 func usagef(format string, values ...any) error { return UsageError{fmt.Errorf(format, values...)} }
 
 // taskFlags are those of both commands.
@@ -123,9 +126,9 @@ func checkDirectories(flag string, paths []string) error {
 	return nil
 }
 
-// closeClient does not wait for brokers that are down. Tasks have committed by then, so only
+// CloseClient does not wait for brokers that are down. Tasks have committed by then, so only
 // statuses can be left.
-func closeClient(client *sdk.Client) {
+func CloseClient(client *sdk.Client) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	_ = client.Shutdown(ctx)

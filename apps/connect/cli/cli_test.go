@@ -46,7 +46,7 @@ func TestEndOfARun(t *testing.T) {
 func TestProgressEscapesDetails(t *testing.T) {
 	var out strings.Builder
 	task := worker.TaskStatus{State: worker.Running, Records: 1200, Details: map[string]string{"file": "\x1b[2J"}}
-	newProgress(&out).update(time.Now().Add(time.Hour), []worker.Status{status("source", task),
+	NewProgress(&out).update(time.Now().Add(time.Hour), []worker.Status{status("source", task),
 		status("sink", worker.TaskStatus{State: worker.Failed, Failures: 2})})
 	if want := `source: 1,200 records, file: \x1b[2J | sink: 0 records, trying again after 2 failures` + "\n"; out.String() != want {
 		t.Errorf("the progress is %q, want %q", &out, want)
@@ -82,5 +82,24 @@ session.timeout.ms=10000`))
 		if err == nil || !strings.Contains(err.Error(), name+": ") || strings.Contains(err.Error(), "s3cret") {
 			t.Errorf("%s gives %v", line, err)
 		}
+	}
+}
+
+func TestARunShowsItsStoppedTable(t *testing.T) {
+	with := func(kind, detail string) worker.Status {
+		return status(kind, worker.TaskStatus{State: worker.Running, Details: map[string]string{"sync s.t": detail}})
+	}
+	var out strings.Builder
+	statuses := []worker.Status{with("sink", "stopped: no right"), with("source", "following")}
+	if err := printSummary(&out, statuses, false); err != nil || !strings.Contains(out.String(), "s.t    stopped") {
+		t.Errorf("the summary is %s (%v)", &out, err)
+	}
+	const want = "s.t is stopped: no right"
+	if err := Failures(statuses); err == nil || err.Error() != want || !strings.HasSuffix(progressOf(statuses[0]), want) {
+		t.Errorf("the run shows %q, and ends with %v", progressOf(statuses[0]), err)
+	}
+	e := ending{untilIdle: time.Second, active: time.Now().Add(-time.Hour)}
+	if e.judge(time.Now(), []worker.Status{with("source", "waiting")}) != goOn {
+		t.Error("a run is idle while a table waits for its reading")
 	}
 }

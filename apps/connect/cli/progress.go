@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 )
@@ -32,6 +33,8 @@ type total struct {
 	Records  int64  `json:"records"`
 	Skipped  int64  `json:"skipped"`
 	Failures int64  `json:"failures"`
+	// Tables is set only in the summary.
+	Tables []tablestatus.Row `json:"synced_tables,omitempty"`
 }
 
 func totalOf(s worker.Status) total {
@@ -59,6 +62,7 @@ func printSummary(out io.Writer, statuses []worker.Status, isJSON bool) error {
 		if sum.State == worker.Running || sum.State == startingState {
 			sum.State = worker.Stopped
 		}
+		sum.Tables = SyncedTables(s).Rows(time.Now())
 		all = append(all, sum)
 	}
 	if isJSON {
@@ -71,7 +75,23 @@ func printSummary(out io.Writer, statuses []worker.Status, isJSON bool) error {
 	for _, t := range all {
 		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%d\t%d\n", text.Escape(t.Name), t.Type, t.State, t.Records, t.Skipped, t.Failures)
 	}
-	return table.Flush()
+	synced := SyncedTables(statuses...)
+	if err := table.Flush(); err != nil || len(synced.Tables) == 0 {
+		return err
+	}
+	fmt.Fprintln(out)
+	return synced.Print(out, time.Now())
+}
+
+// SyncedTables returns the tables of connectors with table.sync, each in its gravest phase.
+func SyncedTables(statuses ...worker.Status) *tablestatus.Syncs {
+	all := &tablestatus.Syncs{}
+	for _, s := range statuses {
+		for _, t := range s.Tasks {
+			all.Add(t.Details)
+		}
+	}
+	return all
 }
 
 // The least times between two lines of progress.
@@ -81,40 +101,48 @@ const (
 	lineInterval  = 10 * time.Second
 )
 
-// progress shows what connectors have copied: in one line that is rewritten on a terminal, and in
+// Progress shows what connectors have copied: in one line that is rewritten on a terminal, and in
 // a line now and then elsewhere. The log is written through it, so that the two do not mix.
-type progress struct {
-	out io.Writer
-	// terminal is nil if out is none.
-	terminal *os.File
+type Progress struct {
+	out        io.Writer
+	isTerminal bool
 
 	mu   sync.Mutex
 	line string
 	due  time.Time
 }
 
-func newProgress(out io.Writer) *progress {
-	if file, ok := out.(*os.File); ok && term.IsTerminal(int(file.Fd())) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" {
-		return &progress{out: out, terminal: file}
+// NewProgress returns a Progress that writes to out.
+func NewProgress(out io.Writer) *Progress {
+	file, isFile := out.(*os.File)
+	if isFile && term.IsTerminal(int(file.Fd())) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" {
+		return &Progress{out: out, isTerminal: true}
 	}
-	return &progress{out: out, due: time.Now().Add(firstInterval)}
+	return &Progress{out: out, due: time.Now().Add(firstInterval)}
 }
 
-func (p *progress) update(now time.Time, statuses []worker.Status) {
+func (p *Progress) update(now time.Time, statuses []worker.Status) {
+	p.Show(now, func(bool) string {
+		var parts []string
+		for _, s := range statuses {
+			parts = append(parts, progressOf(s))
+		}
+		return strings.Join(parts, " | ")
+	})
+}
+
+// Show writes the line that describe returns, if a line is due.
+func (p *Progress) Show(now time.Time, describe func(isTerminal bool) string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if now.Before(p.due) {
 		return
 	}
-	var parts []string
-	for _, s := range statuses {
-		parts = append(parts, progressOf(s))
-	}
-	line := text.Escape(strings.Join(parts, " | "))
+	line := text.Escape(describe(p.isTerminal))
 	switch {
 	case line == p.line:
 		return
-	case p.terminal == nil:
+	case !p.isTerminal:
 		fmt.Fprintln(p.out, line)
 		p.due = now.Add(lineInterval)
 	default:
@@ -142,7 +170,13 @@ func progressOf(s worker.Status) string {
 	case finishedState, startingState:
 		parts = append(parts, strings.ToLower(sum.State))
 	default:
-		details := s.Tasks[0].Details
+		if synced := SyncedTables(s); len(synced.Tables) > 0 {
+			parts = append(parts, "tables: "+synced.Counts().String())
+			if trouble := synced.Trouble(); trouble != "" {
+				parts = append(parts, trouble)
+			}
+		}
+		details := new(tablestatus.Syncs).Add(s.Tasks[0].Details)
 		for _, name := range slices.Sorted(maps.Keys(details)) {
 			parts = append(parts, name+": "+text.Clip(details[name], 80))
 		}
@@ -150,14 +184,14 @@ func progressOf(s worker.Status) string {
 	return s.Name + ": " + strings.Join(parts, ", ")
 }
 
-// clear removes the line from a terminal, until the next update.
-func (p *progress) clear() { _, _ = p.Write(nil) }
+// Clear removes the line from a terminal, until the next update.
+func (p *Progress) Clear() { _, _ = p.Write(nil) }
 
 // Write writes lines of the log.
-func (p *progress) Write(lines []byte) (int, error) {
+func (p *Progress) Write(lines []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.terminal != nil && p.line != "" {
+	if p.isTerminal && p.line != "" {
 		fmt.Fprint(p.out, eraseLine)
 		p.line = ""
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/apps/connect/definition"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
@@ -37,7 +38,7 @@ func Run(p Program) *cobra.Command {
 next run continues where this one has ended. A task that fails starts again.
 
 It ends at Ctrl-C, or when there are sources, all of them have finished, and the sinks have read everything. It then prints a summary,
-and its exit code is 1 if a task is failed.
+and its exit code is 1 if a task is failed, or a synced table is stopped or blocked.
 
 Settings can use any variable as ${env:NAME}, and files in the working directory as ${file:PATH:KEY}.`,
 		Example: strings.ReplaceAll(`  PROGRAM run orders.yaml
@@ -58,7 +59,7 @@ func (r *runFlags) run(c *cobra.Command, paths []string) error {
 	if r.untilIdle <= 0 && c.Flags().Changed("until-idle") {
 		return usagef("--until-idle %v: write a duration above 0, such as 5s", r.untilIdle)
 	}
-	shown := newProgress(c.ErrOrStderr())
+	shown := NewProgress(c.ErrOrStderr())
 	r.options.Name = "run"
 	r.options.Directories = append([]string{"."}, r.options.Directories...)
 	r.options.SecretVariables = []string{"*"}
@@ -78,7 +79,7 @@ func (r *runFlags) run(c *cobra.Command, paths []string) error {
 	if err != nil {
 		return err
 	}
-	defer closeClient(r.options.Client)
+	defer CloseClient(r.options.Client)
 	ctx := r.program.StopOnSignal(c)
 	foreground, err := worker.Run(ctx, r.options, connectors...)
 	if err != nil {
@@ -86,8 +87,8 @@ func (r *runFlags) run(c *cobra.Command, paths []string) error {
 	}
 	r.follow(ctx, foreground, shown)
 	last := foreground.Close()
-	shown.clear()
-	return errors.Join(printSummary(c.OutOrStdout(), last, r.isJSON), failures(last))
+	shown.Clear()
+	return errors.Join(printSummary(c.OutOrStdout(), last, r.isJSON), Failures(last))
 }
 
 // loadRunning returns the settings in files, and refuses connectors that are not to run.
@@ -103,7 +104,7 @@ func loadRunning(c *cobra.Command, paths []string) (all []map[string]string, err
 }
 
 // follow shows the progress until the connectors are done, or ctx ends.
-func (r *runFlags) follow(ctx context.Context, foreground *worker.Foreground, shown *progress) {
+func (r *runFlags) follow(ctx context.Context, foreground *worker.Foreground, shown *Progress) {
 	end := ending{untilIdle: r.untilIdle}
 	for {
 		now, statuses := time.Now(), foreground.Statuses()
@@ -152,6 +153,8 @@ func (e *ending) judge(now time.Time, statuses []worker.Status) verdict {
 		isStarting = isStarting || hasState(s, worker.Unassigned)
 		isSinkFailed = isSinkFailed || s.Type == "sink" && total.State == worker.Failed
 		if s.Type != "sink" {
+			phases := SyncedTables(s).Counts() // a source pauses before it reads a table again
+			isStarting = isStarting || phases[tablestatus.Waiting]+phases[tablestatus.Reading] > 0
 			sources++
 		}
 		if total.State == finishedState {
@@ -176,8 +179,8 @@ func hasState(s worker.Status, state string) bool {
 	return slices.ContainsFunc(s.Tasks, func(t worker.TaskStatus) bool { return t.State == state })
 }
 
-// failures returns the errors of the tasks that are failed.
-func failures(statuses []worker.Status) error {
+// Failures returns the errors of the failed tasks, or else of synced tables that need an operator.
+func Failures(statuses []worker.Status) error {
 	var errs []error
 	for _, s := range statuses {
 		for _, t := range s.Tasks {
@@ -185,6 +188,9 @@ func failures(statuses []worker.Status) error {
 				errs = append(errs, fmt.Errorf("task %d of %s has failed: %s", t.ID, s.Name, t.Error))
 			}
 		}
+	}
+	if trouble := SyncedTables(statuses...).Trouble(); trouble != "" && errs == nil {
+		return errors.New(trouble)
 	}
 	return errors.Join(errs...)
 }

@@ -120,7 +120,7 @@ func (w *workerFlags) serve(ctx context.Context, c *cobra.Command, properties ma
 	if err != nil {
 		return err
 	}
-	defer closeClient(client)
+	defer CloseClient(client)
 	advertised := w.advertised()
 	w.rest.Client = client
 	w.rest.Version = w.program.Version()

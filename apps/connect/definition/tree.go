@@ -32,6 +32,9 @@ func (w *walker) fail(n *yaml.Node, format string, values ...any) {
 func connectorsOf(documents []*yaml.Node) (all []Connector, err error) {
 	var w walker
 	for _, document := range documents {
+		if top := document.Content; document.Kind == yaml.MappingNode && len(top) == 2 && top[0].Value == "connectors" {
+			document = top[1] // a file for troupe apply
+		}
 		items := []*yaml.Node{document}
 		if document.Kind == yaml.SequenceNode {
 			items = document.Content

@@ -69,17 +69,19 @@ func (s *Server) metrics(r *request) (response, error) {
 			samples.Add(lag, *status.Lag, "connector", status.Name)
 		}
 		tables := tablestatus.Tables{}
+		var synced tablestatus.Syncs
 		for _, t := range status.Tasks {
 			labels := []string{"connector", status.Name, "task", strconv.Itoa(t.ID)}
 			samples.Add(tasks, 1, append(labels, "state", t.State, "worker", t.Worker)...)
 			samples.Add(records, t.Records, labels...)
 			samples.Add(skipped, t.Skipped, labels...)
 			samples.Add(failures, t.Failures, labels...)
-			for name := range tables.Add(t.Details) {
+			for name := range tables.Add(synced.Add(t.Details)) {
 				samples.Add(details, 1, append(labels, "detail", name)...)
 			}
 		}
 		addTables(samples, status.Name, tables)
+		addSyncedTables(samples, status.Name, synced)
 	}
 	var content strings.Builder
 	samples.Print(&content)

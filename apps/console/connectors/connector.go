@@ -54,8 +54,12 @@ func connectorPage(ctx context.Context, r *web.Request, mayChange bool) (*web.Pa
 	}
 	page.Add(facts(ctx, r, c))
 	tables := tablestatus.Tables{}
+	var synced tablestatus.Syncs
 	for i, t := range s.Tasks {
-		s.Tasks[i].Details = tables.Add(t.Details)
+		s.Tasks[i].Details = tables.Add(synced.Add(t.Details))
+	}
+	if len(synced.Tables) > 0 {
+		page.Add(syncTable(r, synced))
 	}
 	if len(tables) > 0 {
 		page.Add(progressTable(r, tables))
@@ -71,6 +75,9 @@ func connectorPage(ctx context.Context, r *web.Request, mayChange bool) (*web.Pa
 }
 
 func (p problem) notice() web.Notice {
+	if p.isTable {
+		return web.Notice{Tone: web.Bad, Title: "Not all tables are synced", Detail: clip(p.message)}
+	}
 	if p.isOutage {
 		return web.Notice{Tone: web.Warning, Title: p.of + " is waiting out an outage", Detail: clip(p.message)}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/rest/client"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/apps/console/web"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
@@ -46,7 +47,7 @@ func maskErrors(user *web.User, s *client.Status) {
 				*message = "The error is hidden because it can quote masked data. See the worker's log."
 			}
 		}
-		s.Tasks[i].Details = nil
+		s.Tasks[i].Details = withoutCauses(s.Tasks[i].Details)
 	}
 }
 
@@ -128,6 +129,8 @@ type problem struct {
 	isOver bool
 	// isOutage is set while a running task waits for another system.
 	isOutage bool
+	// isTable is set for synced tables that need an operator.
+	isTable bool
 }
 
 // problems returns the last error of the connector and of each task, the present ones first.
@@ -136,8 +139,13 @@ func problems(s client.Status) []problem {
 	if s.Connector.Trace != "" {
 		present = append(present, problem{of: "The connector", message: s.Connector.Trace})
 	}
+	var synced tablestatus.Syncs
 	for _, t := range s.Tasks {
-		p := problem{fmt.Sprint("Task ", t.ID), cmp.Or(t.Trace, t.LastError), t.LastErrorTime, t.State != failed, false}
+		if t.State == running {
+			synced.Add(t.Details)
+		}
+		p := problem{of: fmt.Sprint("Task ", t.ID), message: cmp.Or(t.Trace, t.LastError), at: t.LastErrorTime,
+			isOver: t.State != failed}
 		if outage := t.Details["outage"]; outage != "" && t.State == running {
 			p = problem{of: p.of, message: outage, isOutage: true}
 		}
@@ -146,6 +154,9 @@ func problems(s client.Status) []problem {
 		} else if p.message != "" {
 			present = append(present, p)
 		}
+	}
+	if trouble := synced.Trouble(); trouble != "" {
+		present = append(present, problem{message: trouble, isTable: true})
 	}
 	slices.SortStableFunc(over, func(a, b problem) int { return b.at.Compare(a.at) })
 	return append(present, over...)

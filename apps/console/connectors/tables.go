@@ -1,6 +1,8 @@
 package connectors
 
 import (
+	"math"
+	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
@@ -24,4 +26,40 @@ func progressTable(r *web.Request, tables tablestatus.Tables) *web.Table {
 		column{Name: "Behind", Numeric: true,
 			Cell: func(t row) web.Cell { return web.Duration(t.Behind(time.Now())) }},
 	).Titled("Tables")
+}
+
+// syncTable lists the tables of a connector with table.sync, the gravest first.
+func syncTable(r *web.Request, synced tablestatus.Syncs) *web.Table {
+	type row = tablestatus.Sync
+	type column = web.Column[row]
+	tones := map[tablestatus.Phase]web.Tone{tablestatus.Following: web.Good, tablestatus.Reading: web.Info,
+		tablestatus.Waiting: web.Warning, tablestatus.Blocked: web.Bad, tablestatus.Stopped: web.Bad,
+		tablestatus.Dropped: web.Neutral}
+	return web.NewTable(r, "synced", synced.Sorted(),
+		column{Name: "Table", Searched: true, Cell: func(t row) web.Cell { return web.Name(t.Name, "") }},
+		column{Name: "Phase", Searched: true, Cell: func(t row) web.Cell {
+			phase := string(t.Phase)
+			return web.Badge(strings.ToUpper(phase[:1])+phase[1:], tones[t.Phase]).WithNote(t.Progress())
+		}},
+		column{Name: "Behind", Numeric: true, Cell: func(t row) web.Cell {
+			if !t.IsMeasured() {
+				return web.None()
+			}
+			return web.Duration(t.Behind(time.Now()))
+		}},
+		column{Name: "Cause", Searched: true, Cell: func(t row) web.Cell { return web.Text(clip(t.Cause)) }},
+	).Titled("Synced tables")
+}
+
+// withoutCauses returns only the synced tables of a task's details. Their causes can quote rows.
+func withoutCauses(details map[string]string) map[string]string {
+	var synced tablestatus.Syncs
+	synced.Add(details)
+	for _, t := range synced.Tables {
+		if t.Cause != "" {
+			t.Cause = "the cause is hidden because it can quote masked data"
+			synced.Set(t)
+		}
+	}
+	return synced.Details(math.MaxInt)
 }
