@@ -18,16 +18,17 @@ type urlParts struct{ user, password, hosts, path, query string }
 func splitURL(rest string) (urlParts, error) {
 	const host = `(?:[\pL\w.-]+|\[[\w:.%-]+\])(?::\d{1,5})?`
 	head := regexp.MustCompile(`(?s)^(?:([^:?]*)(?::(.*))?@)?(` + host + `(?:,` + host + `)*)?(/[^@?#;=]*)?$`)
+	secret := regexp.MustCompile(`(?i)[?&;][\w.-]*(password|credential|token|user)=`)
 	for i, c := range rest + "?" {
 		if c != '?' {
 			continue
 		}
 		query := rest[min(i+1, len(rest)):]
+		if secret.MatchString(rest[:i]) {
+			break // the rest of that secret must not become the host
+		}
 		if m := head.FindStringSubmatch(rest[:i]); m != nil && !hasStrayAt(query) {
 			return urlParts{unescape(m[1]), unescape(m[2]), m[3], m[4], query}, nil
-		}
-		if regexp.MustCompile(`(?i)(^|&)password=`).MatchString(query) && !hasStrayAt(query) {
-			break // the rest of that password must not become the host
 		}
 	}
 	return urlParts{}, errForm
