@@ -17,23 +17,32 @@ import (
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // startSync returns when the tables are equal. The sync ends with the test.
 func startSync(t *testing.T, from, to string) {
-	var log strings.Builder
 	c := broker.Command(t, "table", "sync", from, to, "-b", embed.Start(t).Addrs()[0])
 	c.Dir = t.TempDir()
-	c.Stdout = &log
-	c.Stderr = &log
+	log, err := os.CreateTemp(c.Dir, "log")
+	must(t, err)
+	defer log.Close()
+	c.Stdout = log
+	c.Stderr = log
 	must(t, c.Start())
 	t.Cleanup(func() {
-		_ = c.Process.Kill() // Wait reports an earlier end
-		if err := c.Wait(); t.Failed() {
-			t.Log(err, log.String()[max(log.Len()-1500, 0):])
-		}
+		_ = c.Process.Kill() // it may have ended
+		_ = c.Wait()         // the error is the signal
 	})
-	if r := reportOf(t, from, to, "--wait=45s"); !r.IsEqual {
+	if err := wait.Poll(90*time.Second, func() error {
+		if out, _ := os.ReadFile(log.Name()); !strings.Contains(string(out), "All tables are following") {
+			return fmt.Errorf("the sync does not follow:\n%s", out[max(len(out)-2000, 0):])
+		}
+		return nil
+	}); err != nil {
+		t.Error(err)
+	}
+	if r := reportOf(t, from, to, "--wait="+usualWait.String()); !r.IsEqual {
 		r.Tables = slices.DeleteFunc(r.Tables, func(t *TableReport) bool { return t.Result == Equal })
 		t.Fatal(r)
 	}
