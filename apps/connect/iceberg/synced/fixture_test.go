@@ -26,7 +26,7 @@ import (
 
 func TestSyncInDirectory(t *testing.T) {
 	runTests(t, servers.StartIceberg(t, nil), false, testTypes, testMisfits, testKeys, testMaintenance, testMemory,
-		testInterval, testOtherEvents)
+		testInterval, testOtherEvents, testSortOrder)
 }
 
 func TestSyncInCatalog(t *testing.T) {

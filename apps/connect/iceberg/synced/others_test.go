@@ -101,6 +101,15 @@ func testPartitioning(f *fixture) {
 	f.want(firstRow, secondRow)
 }
 
+func testSortOrder(f *fixture) {
+	d := f.nextTable().run(firstGeneration)
+	path := f.load().MetadataLocation
+	sorted := strings.NewReplacer(`order-id":0,"fields":[]`, `order-id":1,"fields":[{"source-id":2}]`,
+		`order-id":0`, `order-id":1`).Replace(string(icetest.Must(os.ReadFile(path))))
+	f.must(os.WriteFile(path, []byte(sorted), 0o600))
+	wantError[tablesync.Refusal](f, d.try(reshape(number("id"))), `by the column "v"`)
+}
+
 func testNames(f *fixture) {
 	d := f.nextTable().run(begin(1, number("a.b"), text(`é "x" `), text("1")), put(1, "a", "b"), commit, publish)
 	f.want(`{"1":"b","a.b":1,"é \"x\" ":"a"}`)
