@@ -23,7 +23,7 @@ func TestSyncNamesOfCopies(t *testing.T) {
 	} {
 		source := tablesync.Name{Product: tablesync.Postgres, Schema: c.schema, Table: c.table}
 		n, err := CopyName(source, c.namespace, c.isDirectory)
-		if (err != nil) != (c.want == "") || err == nil && strings.Join(n.parts(), "/") != c.want {
+		if (err != nil) != (c.want == "") || (err == nil && strings.Join(n.parts(), "/") != c.want) {
 			t.Errorf("%+v gives %q, %v", c, n.parts(), err)
 		}
 	}

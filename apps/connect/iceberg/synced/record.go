@@ -61,13 +61,13 @@ func branchOf(s tablesync.State) string {
 func (r record) checkRows(t *table.Table) error {
 	m := t.Metadata()
 	own := m.SchemaByID(r.Schema)
-	if own == nil || own != m.Schema() && !withoutComments(own).Equal(withoutComments(m.Schema())) {
+	if own == nil || (own != m.Schema() && !withoutComments(own).Equal(withoutComments(m.Schema()))) {
 		return tablesync.Mismatch("another program has changed the columns of its copy")
 	}
 	for _, s := range table.Ancestors(m, m.Head(t.Branch())) {
 		// Other programs would compact the unpublished generation with the published columns.
 		keepsRows := s.Summary["operation"] == "replace" && (!t.IsAside() || t.IsOwn(s.ManifestList))
-		if s.ID == r.Snapshot || keepsRows && s.ParentID == r.Snapshot {
+		if s.ID == r.Snapshot || (keepsRows && s.ParentID == r.Snapshot) {
 			return nil
 		}
 		if !keepsRows {

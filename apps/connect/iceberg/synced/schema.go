@@ -31,7 +31,7 @@ func (b *rowBuilder) defineSchema(m *spec.Metadata) *spec.Schema {
 		}
 		f.Required = c.isKey
 		schema.Fields = append(schema.Fields, f)
-		hasFloatKey = hasFloatKey || c.isKey && (f.Type.Kind == spec.Float || f.Type.Kind == spec.Double)
+		hasFloatKey = hasFloatKey || (c.isKey && (f.Type.Kind == spec.Float || f.Type.Kind == spec.Double))
 	}
 	schema = schema.Clone()
 	spec.AssignIDs(schema.Fields, lastID)

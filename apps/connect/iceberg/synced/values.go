@@ -22,7 +22,7 @@ var errNoSuchValue = errors.New("that type has no such value")
 // in the field's header, or nil.
 func (c *column) convert(value any, exact *string) (stored any, err error) {
 	// A value that only looks like a placeholder also has a header.
-	if exact == nil || cdc.IsPlaceholder(value) && !hasDimensions(*exact) {
+	if exact == nil || (cdc.IsPlaceholder(value) && !hasDimensions(*exact)) {
 		stored, err = c.convertPart(&c.stored, c.Schema, value)
 	} else {
 		stored, err = c.parseExact(*exact)
