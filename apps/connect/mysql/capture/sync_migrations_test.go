@@ -158,15 +158,17 @@ func testSyncSecrets(r *syncRig) {
 		"ALTER TABLE a CHANGE pin x text, CHANGE x pin text; DELETE FROM a WHERE id > 5",
 		"CREATE TABLE _a_gho LIKE a; ALTER TABLE _a_gho CHANGE card pan text; INSERT INTO _a_gho SELECT * FROM a; " +
 			"RENAME TABLE a TO _a_del, _a_gho TO a; DROP TABLE _a_del",
+		"CREATE TABLE _alembic_tmp_a (id int PRIMARY KEY) SELECT * FROM a",
 	} {
 		r.run(script + "; UPDATE a SET id = id + 10")
 		r.passWrites()
 		r.awaitPhase("a", tablestatus.Following)
 	}
+	r.contains(r.awaitPhase("_alembic_tmp_a", tablestatus.Following).rows, "map[id:21 pan:*** y:y]")
 	r.run("RENAME TABLE a TO b")
-	r.contains(r.awaitPhase("b", tablestatus.Following).rows, "map[id:21 pan:*** y:y]")
+	r.contains(r.awaitPhase("b", tablestatus.Following).rows, "map[id:31 pan:*** y:y]")
 	r.restartAfterGap("RENAME TABLE b TO c")
-	r.contains(r.awaitPhase("c", tablestatus.Following).rows, "map[id:21 pan:*** y:y]")
+	r.contains(r.awaitPhase("c", tablestatus.Following).rows, "map[id:31 pan:*** y:y]")
 	const swap = "ALTER TABLE c CHANGE x y text, CHANGE y x text"
 	r.restartAfterGap(swap)
 	r.contains(r.awaitPhase("c", tablestatus.Stopped).cause, "may have been renamed")

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+	"sync"
+	"regexp"
 
 	"github.com/troupe-broker/troupe/apps/connect/mysql"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
@@ -39,13 +41,27 @@ func (y *syncer) listTables(isLogged bool) {
 			y.stop(t, t.conflict)
 			continue
 		}
-		if (!isLogged || definition.Unknown != "") && y.tables.guards.of(name).Protected == nil {
+		switch original := y.tables.guards.of(rebuiltBy(name)); {
+		case y.tables.guards.of(name).Protected != nil:
+		case original.Protected != nil:
+			y.tables.guards.set(name, original)
+		case !isLogged || definition.Unknown != "":
 			y.tables.guards.set(name, lost)
 		}
 		y.synced[name] = &syncedTable{SyncedTable: y.generations.Add(name.Database, name.Table), name: name}
 		byTopic[topicOf(name)] = y.synced[name]
 	}
 }
+
+// rebuiltBy returns the table that a migration would rebuild under a name, or else that name.
+func rebuiltBy(name schema.Name) schema.Name {
+	name.Table = temporaryAffix().ReplaceAllString(name.Table, "")
+	return name
+}
+
+var temporaryAffix = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^_*(alembic_|prisma_)?(new|old|te?mp)_+|_+(new|old|te?mp)$`)
+})
 
 // lostGuard joins the guards of the tables that are gone or unknown. A new table of unknown origin
 // may be any of them under another name.
