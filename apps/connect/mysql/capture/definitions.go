@@ -144,8 +144,8 @@ func (s *definitions) isCaptured(name schema.Name) bool {
 // repeat those of the original, without the masks.
 func (s *definitions) isShadow(name schema.Name) bool {
 	return slices.ContainsFunc(originalsOf(name.Table), func(original string) bool {
-		return s.history.Table(schema.Name{Database: name.Database, Table: original}) != nil ||
-			s.generations != nil && s.generations.Table(name.Database, original) != nil
+		wasSynced := s.generations != nil && s.generations.Table(name.Database, original) != nil
+		return s.history.Table(schema.Name{Database: name.Database, Table: original}) != nil || wasSynced
 	}) && !s.options.Tables.Include.Names(name.String())
 }
 

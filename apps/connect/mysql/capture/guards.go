@@ -111,7 +111,7 @@ func (g guard) checkPlaces(t *schema.Table, entries core.Patterns, columns core.
 		}
 		for i, c := range t.Columns {
 			old, names := slices.Index(g.Columns, c.Name), namesOf(t, &c)
-			hasPassed := old >= 0 && (old < was) != (i < is) || old < 0 && i == was
+			hasPassed := (old >= 0 && (old < was) != (i < is)) || (old < 0 && i == was)
 			if hasPassed && !slices.ContainsFunc(names, entries.Match) && columns.Allows(names[0]) {
 				return fmt.Errorf("a masked or excluded column may have been renamed: %s and %s of %s have changed "+
 					"places; add the new name to the setting, or else reword the entry %s", p.Column, c.Name, t.Name, p.Entry)

@@ -68,7 +68,8 @@ func newSyncer(s *source) (*syncer, error) {
 	y := &syncer{source: s, generations: generations, synced: map[schema.Name]*syncedTable{}}
 	s.tables.generations = generations
 	for _, stored := range generations.Tables() {
-		t := &syncedTable{SyncedTable: stored, name: schema.Name{Database: stored.Name.Schema, Table: stored.Name.Table}}
+		t := &syncedTable{SyncedTable: stored,
+			name: schema.Name{Database: stored.Name.Schema, Table: stored.Name.Table}}
 		if t.Phase == tablestatus.Dropped || generations.Table(t.name.Database, t.name.Table) != stored {
 			generations.Drop(stored)
 			continue

@@ -113,10 +113,10 @@ func (y *syncer) doubtCauses(statement *schema.Statement) {
 	isAffected := func(cause schema.Write) bool {
 		referenced := &schema.Table{Columns: []schema.Column{{Name: cause.Column}}}
 		return statement.Names(cause.Table) &&
-			(mayAdd || len(statement.Tables) > 1 || cause.Column != "" && statement.Vacated(referenced) != nil)
+			(mayAdd || len(statement.Tables) > 1 || (cause.Column != "" && statement.Vacated(referenced) != nil))
 	}
 	for _, t := range y.synced {
-		if mayAdd && statement.Names(t.name) || slices.ContainsFunc(t.facts.Causes, isAffected) {
+		if (mayAdd && statement.Names(t.name)) || slices.ContainsFunc(t.facts.Causes, isAffected) {
 			t.facts.HasUnknownCauses = true
 			y.storeFacts(t)
 		}

@@ -73,7 +73,7 @@ func (c *checker) checkSynced(ctx context.Context, tables *definitions) error {
 	first := len(c.errs)
 	for _, listed := range tables.capturedTables() {
 		found, err := c.inspectTable(ctx, tables.dialect, listed.Name, v.logsCascades())
-		if isMissing(err) || errors.Is(staleIfBusy(err), errStale) { // the task checks it after the migration
+		if isMissing(err) || errors.Is(staleIfBusy(err), errStale) { // the task checks it later
 			continue
 		}
 		if err != nil && !isRequestFault(err) {
@@ -86,7 +86,7 @@ func (c *checker) checkSynced(ctx context.Context, tables *definitions) error {
 			c.refuse("table.include.list", "%v", err)
 		}
 	}
-	if refusals := joinMessages(c.errs[first:]); refusals != "" { // only a setting's first error is shown
+	if refusals := joinMessages(c.errs[first:]); refusals != "" { // a setting shows one error
 		c.errs = append(c.errs[:first], connect.Invalid("table.include.list", "%s", refusals))
 	}
 	return tables.findSharedTopic(scope{})

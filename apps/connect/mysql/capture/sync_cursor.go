@@ -128,7 +128,8 @@ func (y *syncer) lockTable(ctx context.Context, db *mysql.Conn, t *syncedTable, 
 	}
 	switch err := db.ExecAll(ctx, "LOCK TABLES "+quoteTable(t.name)+" "+mode); {
 	case mysql.IsDenied(err):
-		return binlog.Place{}, fmt.Errorf("%s, so GRANT LOCK TABLES ON %s.*: %w", cause, mysql.Quote(t.name.Database), err)
+		return binlog.Place{}, fmt.Errorf("%s, so GRANT LOCK TABLES ON %s.*: %w",
+			cause, mysql.Quote(t.name.Database), err)
 	case mysql.Code(err) == codeReadOnly:
 		return binlog.Place{}, errStale
 	case err != nil:
@@ -185,6 +186,6 @@ func (c *cursor) supersede(m *mappedTable, e *binlog.Event, kind binlog.Kind) er
 
 // keyDigest is the same for a row of the log and of a query.
 func keyDigest(t *table, row []core.Cell) [sha256.Size]byte {
-	key, _ := values.Key(t.definition, t.logged, t.Key, row) // the row's event reports a malformed cell
+	key, _ := values.Key(t.definition, t.logged, t.Key, row) // the event reports a malformed cell
 	return sha256.Sum256([]byte(strings.Join(key, ",")))
 }

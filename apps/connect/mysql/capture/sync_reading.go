@@ -58,7 +58,8 @@ func (y *syncer) storeProgress(t *syncedTable, b border, seen binlog.Place) {
 func pagingKey(t *schema.Table) []int {
 	const lengthMax = 1024
 	key := uniqueKey(t)
-	if t.IdentifyingKey() == nil || slices.ContainsFunc(key, func(i int) bool { return t.Columns[i].Length > lengthMax }) {
+	isLong := func(i int) bool { return t.Columns[i].Length > lengthMax }
+	if t.IdentifyingKey() == nil || slices.ContainsFunc(key, isLong) {
 		return nil
 	}
 	return key

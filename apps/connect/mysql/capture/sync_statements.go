@@ -84,7 +84,7 @@ func proveColumns(statement *schema.Statement, old *schema.Table, t *table, shap
 	for field, i := range t.Fields {
 		c, column := &t.definition.Columns[i], &shape.Columns[field]
 		switch at := old.Position(c.Name); {
-		case at >= 0 && (!c.Extends(&old.Columns[at]) || c.IsGenerated && statement.RedefinesColumns()):
+		case at >= 0 && (!c.Extends(&old.Columns[at]) || (c.IsGenerated && statement.RedefinesColumns())):
 			changes = append(changes, core.ValuesChanged.Because("values of "+c.Name+" may have been converted"))
 		case at >= 0:
 		case c.IsNullable && c.Default == nil:

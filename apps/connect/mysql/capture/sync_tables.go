@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"slices"
-	"time"
-	"sync"
 	"regexp"
+	"slices"
+	"sync"
+	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/mysql"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"

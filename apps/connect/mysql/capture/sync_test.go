@@ -21,6 +21,7 @@ func syncCases() map[string]func(*rig) {
 		"cascades": synced(testSyncCascades), "secrets": synced(testSyncSecrets), "large": synced(testSyncLargeTable),
 		"paging": synced(testSyncKeys), "keyless": synced(testSyncWithoutKey), "gaps": synced(testSyncGaps),
 		"settings": synced(testSyncSettings), "refusals": synced(testSyncRefusals), "busy": synced(testSyncBusyParent),
+		"quiet": synced(testSyncQuietLosses),
 	}
 }
 
@@ -151,6 +152,22 @@ func testSyncBusyParent(r *syncRig) {
 		r.Error("no reading has ended")
 	}
 	r.expectEqual("c")
+}
+
+// Even a strict session can lose values without an error. A source without the sync reports that.
+func testSyncQuietLosses(r *syncRig) {
+	r.run(`CREATE TABLE a (id int PRIMARY KEY) PARTITION BY LIST (id) (PARTITION p VALUES IN (1, 2, 3));
+		INSERT INTO a VALUES (1), (2), (3);
+		CREATE TABLE b (id int PRIMARY KEY, n int) ENGINE=MyISAM; INSERT INTO b VALUES (1, 1), (2, NULL)`)
+	r.start()
+	r.expectEqual("a", "b")
+	r.run("ALTER TABLE a REORGANIZE PARTITION p INTO (PARTITION p VALUES IN (1, 2))")
+	_, _ = r.db.Execute("ALTER TABLE b MODIFY n int NOT NULL") // the server may refuse it
+	r.expectEqual("a", "b")
+	r.start("table.sync=false")
+	r.run("ALTER TABLE a REORGANIZE PARTITION p INTO (PARTITION p VALUES IN (1))")
+	r.drain()
+	r.contains(r.detail(tablestatus.MissingDeletes), "quiet.a")
 }
 
 func testSyncGaps(r *syncRig) {

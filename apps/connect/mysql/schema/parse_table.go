@@ -230,6 +230,8 @@ func (p *parser) alterPartitions(s *Statement) bool {
 		}
 	case p.accept("DROP PARTITION", "TRUNCATE", "DISCARD"):
 		s.MovedRows = moved
+	case p.is("REORGANIZE") && p.seesLater("VALUES IN"):
+		s.MovedRows = "only if its new partitions list fewer values"
 	case p.accept("IMPORT"):
 		s.MovedRows = moved
 		s.Filled = s.Tables

@@ -88,6 +88,16 @@ func (p *parser) sees(phrases ...string) bool {
 	return ahead.accept(phrases...)
 }
 
+// seesLater reports whether the rest of the input has any of these phrases.
+func (p *parser) seesLater(phrases ...string) bool {
+	for ahead := *p; ahead.kind != tokenEnd; ahead.next() {
+		if ahead.sees(phrases...) {
+			return true
+		}
+	}
+	return false
+}
+
 func (p *parser) expect(phrases ...string) {
 	if !p.accept(phrases...) {
 		p.fail()

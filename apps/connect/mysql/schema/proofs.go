@@ -11,18 +11,13 @@ func (s *Statement) IsUnderstood() bool { return s.err == nil }
 
 // hasPhrase looks for keywords outside of strings, quoted names and comments.
 func (s *Statement) hasPhrase(phrases ...string) bool {
-	for p := newParser(s.source.session, s.source.input); p.kind != tokenEnd; p.next() {
-		if p.sees(phrases...) {
-			return true
-		}
-	}
-	return false
+	return newParser(s.source.session, s.source.input).seesLater(phrases...)
 }
 
 // ChangesStorage reports whether DDL moves rows to partitions or to an engine that may lose some.
 func (s *Statement) ChangesStorage() bool {
 	return s.hasPhrase("ALTER") && (s.hasPhrase("REORGANIZE PARTITION", "REPAIR PARTITION", "PARTITION BY") ||
-		s.engine != "" && !strings.EqualFold(s.engine, "InnoDB"))
+		(s.engine != "" && !strings.EqualFold(s.engine, "InnoDB")))
 }
 
 // Extends reports whether a column has the type of old, with at most more room or further labels.
@@ -35,7 +30,7 @@ func (c *Column) Extends(old *Column) bool {
 	case c.isText(), c.isBinary():
 		return c.hasRoomFor(old)
 	}
-	return c.Type == old.Type && (c.valueBits() > 0 || c.Length == old.Length && c.Scale == old.Scale)
+	return c.Type == old.Type && (c.valueBits() > 0 || (c.Length == old.Length && c.Scale == old.Scale))
 }
 
 // FillsWithDefault reports whether the existing rows are sure to have exactly [Column.Default] in
@@ -65,8 +60,8 @@ func (s *Statement) storesText(c *Column, value string) bool {
 	switch session := s.source.session; {
 	case !isASCII(value) && (c.Charset != "utf8mb4" || strings.Map(asInCatalog, value) != value):
 		return false
-	case !strings.Contains(s.source.input, " '"+strings.ReplaceAll(value, "'", "''")+"'"): // as after _latin1
-		return false
+	case !strings.Contains(s.source.input, " '"+strings.ReplaceAll(value, "'", "''")+"'"):
+		return false // it may follow a character set, such as _latin1
 	case value == "" && session.IsMariaDB && session.has(modeEmptyIsNull):
 		return false
 	case c.lengthBytes() > 0: // MySQL ignores such a default
