@@ -95,7 +95,8 @@ func TestARunShowsItsStoppedTable(t *testing.T) {
 		t.Errorf("the summary is %s (%v)", &out, err)
 	}
 	const want = "s.t is stopped: no right"
-	if err := Failures(statuses); err == nil || err.Error() != want || !strings.HasSuffix(progressOf(statuses[0]), want) {
+	err := Failures(statuses)
+	if err == nil || err.Error() != want || !strings.HasSuffix(progressOf(statuses[0]), want) {
 		t.Errorf("the run shows %q, and ends with %v", progressOf(statuses[0]), err)
 	}
 	e := ending{untilIdle: time.Second, active: time.Now().Add(-time.Hour)}

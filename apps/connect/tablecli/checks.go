@@ -18,7 +18,10 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/tablediff"
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/apps/connect/task"
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
+
+const checkTimeout = time.Minute
 
 // admit checks a sync, and claims its source. A sync that has run before only gets warnings, since
 // one table or an outage must not keep the other tables from continuing.
@@ -59,9 +62,9 @@ func (s *syncCommand) checkNew(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, sourceErr := task.Check(ctx, s.env, s.pipeline.capture.Shown())
-	sink, targetErr := task.Check(ctx, s.env, s.pipeline.sink.Shown())
-	if err := errors.Join(blame("SOURCE", sourceErr), blame("TARGET", targetErr)); err != nil {
+	_, sourceErr := s.checkConnector(ctx, "SOURCE", s.pipeline.capture)
+	sink, targetErr := s.checkConnector(ctx, "TARGET", s.pipeline.sink)
+	if err := errors.Join(sourceErr, targetErr); err != nil {
 		return err
 	}
 	if err := s.checkCopies(ctx, sink, names); err != nil {
@@ -73,22 +76,38 @@ func (s *syncCommand) checkNew(ctx context.Context) error {
 	return nil
 }
 
-// blame names the argument in the place of a connector's settings, which the user has not written.
-func blame(argument string, err error) error {
-	problems, isProblems := errors.AsType[plan.Problems](err)
-	if !isProblems {
-		return err
+// checkConnector returns all faults of a side, while a worker would keep one for each setting.
+func (s *syncCommand) checkConnector(ctx context.Context, side string, of tableaddress.Settings) (*plan.Plan, error) {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	p, err := s.env.Catalog.Plan(of.Shown())
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", side, err)
 	}
 	var errs []error
-	for _, problem := range problems {
-		errs = append(errs, fmt.Errorf("%s: %s", argument, problem.Message))
+	for _, message := range messagesOf(p.Connector.Check(ctx, task.Outside(s.env, p))) {
+		errs = append(errs, fmt.Errorf("%s: %s", side, p.Redact(message)))
 	}
-	return errors.Join(errs...)
+	return p, errors.Join(errs...)
+}
+
+// messagesOf leaves out the names of settings, which the user has not written.
+func messagesOf(err error) (all []string) {
+	if joined, isJoined := err.(interface{ Unwrap() []error }); isJoined {
+		for _, inner := range joined.Unwrap() {
+			all = append(all, messagesOf(inner)...)
+		}
+	} else if invalid, isInvalid := err.(*connect.SettingError); isInvalid {
+		all = append(all, invalid.Message)
+	} else if err != nil {
+		all = append(all, err.Error())
+	}
+	return all
 }
 
 // chooseTables lists the tables to sync, and refuses two whose copies would have the same name.
 func (s *syncCommand) chooseTables(ctx context.Context) ([]tablesync.Name, error) {
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	names, err := tablediff.ListTables(ctx, s.pipeline.Source)
 	if err == nil {
@@ -96,7 +115,7 @@ func (s *syncCommand) chooseTables(ctx context.Context) ([]tablesync.Name, error
 	}
 	s.expected = len(names)
 	to := s.pipeline.Target
-	keepsSchemas := to.Kind == tableaddress.Postgres || to.Kind == tableaddress.Catalog && to.Schema == ""
+	keepsSchemas := to.Kind == tableaddress.Postgres || (to.Kind == tableaddress.Catalog && to.Schema == "")
 	errs, owners := []error{err}, map[string]tablesync.Name{}
 	for _, name := range names {
 		copyName := name.String()

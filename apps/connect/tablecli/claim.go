@@ -39,7 +39,7 @@ func claimSource(ctx context.Context, p *pipeline, isStrict bool) (*claim, error
 	for errors.Is(err, errClaimed) && time.Now().Before(end) && delay.For(ctx, lockInterval) {
 		err = c.renew(ctx, isStrict)
 	}
-	if errors.Is(err, errClaimed) || err != nil && isStrict {
+	if errors.Is(err, errClaimed) || (err != nil && isStrict) {
 		c.closeSession()
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func (c *claim) renew(ctx context.Context, isStrict bool) (err error) {
 	if err != nil { // the session is lost, or the server has no such locks
 		c.closeSession()
 	}
-	if isRead || err == nil && !isFree {
+	if isRead || (err == nil && !isFree) {
 		return fmt.Errorf("the sync %s %w", c.pipeline.name, errClaimed)
 	}
 	return nil

@@ -164,7 +164,8 @@ func (p *place) findFolder() (folder, summary, error) {
 		}
 	}
 	s, err := f.load()
-	if err == nil && (s.Name == "" || p.name != "" && string(s.Name) != p.name) {
+	isOther := p.name != "" && string(s.Name) != p.name
+	if err == nil && (s.Name == "" || isOther) {
 		err = fmt.Errorf("the sync is not in %s: name its folder with --dir", f)
 	}
 	return f, s, err

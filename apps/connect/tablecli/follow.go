@@ -11,7 +11,7 @@ import (
 
 const (
 	pollInterval = 200 * time.Millisecond
-	// reactionTime is how long a source can take to act on a request, or on what it finds at its start.
+	// reactionTime is how long a source can take to react after a request or its start.
 	reactionTime = 3 * time.Second
 	// failurePatience is how long --until-idle lets a failed task try again, at least.
 	failurePatience = 15 * time.Second
@@ -71,8 +71,8 @@ func (i *idleness) isOver(now time.Time, v view) bool {
 	if !v.isRunning || i.earliest.IsZero() {
 		i.earliest = now.Add(reactionTime)
 	}
-	isBusy := !v.isSettled() || i.hasTables && len(v.tables.Tables) == 0
-	if i.activeAt.IsZero() || isFailed != i.isFailed || !isFailed && (isBusy || v.records != i.records) {
+	isBusy := !v.isSettled() || v.records != i.records || (i.hasTables && len(v.tables.Tables) == 0)
+	if i.activeAt.IsZero() || isFailed != i.isFailed || (isBusy && !isFailed) {
 		i.records = v.records
 		i.isFailed = isFailed
 		i.activeAt = now

@@ -105,7 +105,9 @@ func (p *printer) hasLasted(now time.Time, name string) bool {
 }
 
 func (p *printer) printNotes(now time.Time, v view) {
-	maps.DeleteFunc(p.passing, func(name string, _ time.Time) bool { return v.notes[name] == "" && !v.unconfirmed[name] })
+	maps.DeleteFunc(p.passing, func(name string, _ time.Time) bool {
+		return v.notes[name] == "" && !v.unconfirmed[name]
+	})
 	maps.DeleteFunc(p.notes, func(name string, _ bool) bool { return v.notes[name] == "" })
 	for _, name := range slices.Sorted(maps.Keys(v.notes)) {
 		if p.hasLasted(now, name) && !p.notes[name] {
@@ -119,7 +121,8 @@ func (p *printer) printNotes(now time.Time, v view) {
 func (p *printer) printChanges(now time.Time, v view) {
 	for _, t := range v.tables.Sorted() {
 		last := p.tables[t.Name]
-		if t.Phase == last.Phase && t.Cause == last.Cause || v.unconfirmed[t.Name] && !p.hasLasted(now, t.Name) {
+		isPrinted := t.Phase == last.Phase && t.Cause == last.Cause
+		if isPrinted || (v.unconfirmed[t.Name] && !p.hasLasted(now, t.Name)) {
 			continue
 		}
 		p.tables[t.Name] = t

@@ -58,10 +58,12 @@ func (p *place) printStatus(out io.Writer) error {
 		tables = s.haltedTables(tablestatus.Stopped, s.Errors[0])
 	}
 	if p.isJSON {
-		err = printJSON(out, map[string]any{"name": s.Name, "source": s.Source, "target": s.Target, "running": isRunning,
-			"errors": append([]string{}, s.Errors...), "phases": tables.Counts(), "tables": tables.Rows(time.Now())})
+		err = printJSON(out, map[string]any{"name": s.Name, "source": s.Source, "target": s.Target,
+			"running": isRunning, "errors": append([]string{}, s.Errors...), "phases": tables.Counts(),
+			"tables": tables.Rows(time.Now())})
 	} else {
-		head := fmt.Sprintf("%s: %s to %s, %s", s.Name, s.Source, s.Target, cmp.Or(tables.Counts().String(), "no tables"))
+		phases := cmp.Or(tables.Counts().String(), "no tables")
+		head := fmt.Sprintf("%s: %s to %s, %s", s.Name, s.Source, s.Target, phases)
 		fmt.Fprintf(out, "%s\n\n", text.Escape(head))
 		err = tables.Print(out, time.Now())
 	}

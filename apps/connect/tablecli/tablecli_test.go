@@ -51,7 +51,8 @@ func TestPrintedConnectorsAreReadBack(t *testing.T) {
 				t.Fatalf("%v\n%s", err, &out)
 			}
 			all, err := definition.Load([]string{"-"}, &out)
-			if err != nil || !maps.Equal(all[0].Settings, p.capture.Shown()) || !maps.Equal(all[1].Settings, p.sink.Shown()) {
+			if err != nil || !maps.Equal(all[0].Settings, p.capture.Shown()) ||
+				!maps.Equal(all[1].Settings, p.sink.Shown()) {
 				t.Errorf("%s: read %v (%v)", target, all, err)
 			}
 		}

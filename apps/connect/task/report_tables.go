@@ -65,8 +65,10 @@ func (t *syncedTables) noteHalt(status *state.Status) {
 
 // isHalted reports whether the task's halt is shown instead of a table's own phase.
 func (t *syncedTables) isHalted(own tablestatus.Phase) bool {
-	isPending := own == tablestatus.Reading || own == tablestatus.Waiting
-	return t.halt.Phase != "" && own == tablestatus.Following || t.halt.Phase == tablestatus.Stopped && isPending
+	if own == tablestatus.Reading || own == tablestatus.Waiting {
+		return t.halt.Phase == tablestatus.Stopped
+	}
+	return t.halt.Phase != "" && own == tablestatus.Following
 }
 
 func (t *syncedTables) details() map[string]string {
