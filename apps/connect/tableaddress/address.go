@@ -61,7 +61,7 @@ func parse(role, text string) (*Address, error) {
 		// A mistyped URL or a connection string must not become the name of a directory.
 		path := strings.TrimPrefix(text, "file:")
 		isExplicit := filepath.IsAbs(path) || strings.HasPrefix(path, ".")
-		if path == "" || !isExplicit && strings.ContainsAny(path, ":@=") {
+		if path == "" || (!isExplicit && strings.ContainsAny(path, ":@=")) {
 			return nil, errForm
 		}
 		return a, a.setPath(path)

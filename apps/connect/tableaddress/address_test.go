@@ -67,7 +67,8 @@ func TestRawPasswords(t *testing.T) {
 	for _, a := range pieces {
 		for _, b := range pieces {
 			for _, password := range []string{a + b + "hush", "hush" + a + "hush" + b + "hush"} {
-				p, s := mustParse(t, Flags{}, "postgres://u:"+password+"@h/d?sslmode=require", "mysql://u:"+password+"@h/d")
+				source := "postgres://u:" + password + "@h/d?sslmode=require"
+				p, s := mustParse(t, Flags{}, source, "mysql://u:"+password+"@h/d")
 				expectSettings(t, s, "database.", "hostname=h sslmode=require password="+password)
 				expectSettings(t, p.Target.Sink(), "connection.", "url=jdbc:mysql://h:3306/d password="+password)
 				postgres, _ := p.Source.Postgres()

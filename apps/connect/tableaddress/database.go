@@ -111,7 +111,8 @@ func (a *Address) setForPostgres(name, value string) error {
 	case folded == "ssl":
 		return a.set(folded, value)
 	}
-	if new(postgres.Server).SetURL(postgres.Value{Text: "postgres://host?" + escape(name) + "=" + escape(value)}) != nil {
+	probe := postgres.Value{Text: "postgres://host?" + escape(name) + "=" + escape(value)}
+	if new(postgres.Server).SetURL(probe) != nil {
 		return fmt.Errorf("%w: TLS takes sslmode, sslrootcert, sslcert and sslkey", errUnsupported)
 	}
 	return a.set(name, value)
@@ -123,7 +124,7 @@ func (a *Address) completePostgres() error {
 	a.Database = cmp.Or(a.Database, os.Getenv("PGDATABASE"), a.user)
 	for name := range strings.FieldsSeq("sslmode sslrootcert sslcert sslkey sslcrl channel_binding gssencmode") {
 		variable := "PG" + strings.ToUpper(fold(name))
-		isGiven := a.parameters[name] != "" || name == "sslmode" && a.parameters["ssl"] != ""
+		isGiven := a.parameters[name] != "" || (name == "sslmode" && a.parameters["ssl"] != "")
 		if value := os.Getenv(variable); value != "" && !isGiven {
 			if err := a.setForPostgres(name, value); err != nil {
 				return fmt.Errorf("the variable %s %w", variable, err)

@@ -138,7 +138,7 @@ func (a *Address) readPassword(path string) error {
 	if name == "" {
 		return errors.New("a directory takes no password")
 	}
-	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() { // a pipe can be read only once
+	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() { // a pipe is now empty
 		if path, err := resolve(path); err == nil {
 			secret.File = path
 			a.Directories = append(a.Directories, filepath.Dir(path))

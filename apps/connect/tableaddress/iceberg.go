@@ -28,7 +28,7 @@ func (a *Address) setIceberg(scheme, rest string) error {
 	switch scheme {
 	case "file":
 		path, isAbsolute := fileio.LocalPath("file://" + unescape(path))
-		if query != "" || !isAbsolute && !strings.HasPrefix(path, ".") {
+		if query != "" || (!isAbsolute && !strings.HasPrefix(path, ".")) {
 			return errors.New("write file:///PATH, without a host or parameters")
 		}
 		return a.setPath(path)
@@ -43,7 +43,7 @@ func (a *Address) setIceberg(scheme, rest string) error {
 
 func (a *Address) setCatalog(scheme, rest string) error {
 	u, err := splitURL(rest)
-	if err != nil || u.hosts == "" || u.user == "" && u.password != "" {
+	if err != nil || u.hosts == "" || (u.user == "" && u.password != "") {
 		return errForm
 	}
 	a.Kind = Catalog

@@ -2,7 +2,7 @@
 //
 // A first reading sums the hashes of rows in buckets. A second reading sorts the rows of the
 // buckets that differ, on disk if they are many. The rows that differ are suspects, which are read
-// again until each of their doubts has a verdict.
+// again until each of their mismatches has a verdict.
 package tablediff
 
 import (

@@ -25,13 +25,13 @@ type merge struct {
 	suspect   []byte
 }
 
-// judgeAll doubts each value that differs.
+// judgeAll makes a suspect of each row that differs.
 func (m *merge) judgeAll() error {
 	var key []byte
-	var doubts []doubt
+	var mismatches []mismatch
 	for {
 		least, other := m.sorted[source].first(), m.sorted[target].first()
-		if least == nil || other != nil && bytes.Compare(other, least) < 0 {
+		if least == nil || (other != nil && bytes.Compare(other, least) < 0) {
 			least = other
 		}
 		if least == nil {
@@ -42,11 +42,11 @@ func (m *merge) judgeAll() error {
 		if err := cmp.Or(m.seek(source, key), m.seek(target, key)); err != nil {
 			return err
 		}
-		doubts = doubts[:0]
+		mismatches = mismatches[:0]
 		for place := range m.versions[source].hashes {
-			doubts = append(doubts, doubt{place: place, hashes: m.hashesAt(place), since: m.reading.ended})
+			mismatches = append(mismatches, mismatch{place: place, hashes: m.hashesAt(place), since: m.reading.ended})
 		}
-		if err := m.judgeRow(key, doubts); err != nil {
+		if err := m.judgeRow(key, mismatches); err != nil {
 			return err
 		}
 	}
@@ -54,15 +54,15 @@ func (m *merge) judgeAll() error {
 
 // judgeSuspects ignores all other rows, which have been equal once.
 func (m *merge) judgeSuspects() error {
-	var doubts []doubt
+	var mismatches []mismatch
 	c, err := m.suspects.open(0, m.suspects.size())
 	for ; err == nil && c.record != nil; err = c.advance() {
 		key, rest := cutFields(c.record, m.layout.keys)
-		doubts = doubts[:0]
-		for encoded := range slices.Chunk(rest, doubtBytes) {
-			doubts = append(doubts, readDoubt(encoded))
+		mismatches = mismatches[:0]
+		for encoded := range slices.Chunk(rest, mismatchBytes) {
+			mismatches = append(mismatches, readMismatch(encoded))
 		}
-		if err := cmp.Or(m.seek(source, key), m.seek(target, key), m.judgeRow(key, doubts)); err != nil {
+		if err := cmp.Or(m.seek(source, key), m.seek(target, key), m.judgeRow(key, mismatches)); err != nil {
 			return err
 		}
 	}
@@ -96,11 +96,11 @@ func (m *merge) hashesAt(place int) [2]uint64 {
 	return [2]uint64{m.versions[source].hashes[place], m.versions[target].hashes[place]}
 }
 
-func (m *merge) judgeRow(key []byte, doubts []doubt) error {
+func (m *merge) judgeRow(key []byte, mismatches []mismatch) error {
 	worst := agreed
 	var columns []int
 	m.suspect = append(m.suspect[:0], key...)
-	for _, d := range doubts {
+	for _, d := range mismatches {
 		v := d.judge(m.hashesAt(d.place), m.reading, m.Wait)
 		worst = max(worst, v)
 		if v != agreed {

@@ -45,7 +45,8 @@ func (r *Report) printJSON(out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(out, regexp.MustCompile(`[^\n -~]`).ReplaceAllStringFunc(string(encoded), func(c string) string {
+	unusual := regexp.MustCompile(`[^\n -~]`)
+	_, err = fmt.Fprintln(out, unusual.ReplaceAllStringFunc(string(encoded), func(c string) string {
 		if text.Escape(c) != c {
 			return fmt.Sprintf(`\u%04x`, []rune(c)[0])
 		}

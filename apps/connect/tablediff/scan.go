@@ -84,7 +84,7 @@ func (t *tableDiff) locateSuspects() (wanted *buckets, fields []string, err erro
 		key, _ := cutFields(c.record, t.layout.keys)
 		wanted.add(t.bucketOf(key))
 		first, _ := cutFields(key, 1)
-		if n := len(fields); n == 0 || n <= searchValuesMax && fields[n-1] != string(first) {
+		if n := len(fields); n == 0 || (n <= searchValuesMax && fields[n-1] != string(first)) {
 			fields = append(fields, string(first))
 		}
 	}

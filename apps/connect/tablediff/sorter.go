@@ -61,7 +61,8 @@ func (s *sorter) sort() error {
 
 func (s *sorter) insert(c *cursor) {
 	if c.record != nil {
-		at, _ := slices.BinarySearchFunc(s.cursors, c, func(a, b *cursor) int { return bytes.Compare(a.record, b.record) })
+		byRecord := func(a, b *cursor) int { return bytes.Compare(a.record, b.record) }
+		at, _ := slices.BinarySearchFunc(s.cursors, c, byRecord)
 		s.cursors = slices.Insert(s.cursors, at, c)
 	}
 }

@@ -60,7 +60,8 @@ func TestDiffSpeedAndMemory(t *testing.T) {
 			d.run(fmt.Sprintf(`CREATE UNLOGGED TABLE a AS SELECT n id, md5(n::text) name, n * 0.01 price,
 				to_timestamp(n) at, jsonb_build_object('n', n) doc FROM generate_series(1, %d) n`, count),
 				"ALTER TABLE a ADD PRIMARY KEY (id)")
-			t.Log(count, "rows, psql:", measure(t, postgres.Command(t.Context(), "psql", "-c", "COPY a TO STDOUT", d.url), 0))
+			psql := postgres.Command(t.Context(), "psql", "-c", "COPY a TO STDOUT", d.url)
+			t.Log(count, "rows, psql:", measure(t, psql, 0))
 		}
 		args := []string{"table", "diff", from.url, to.url, "--wait=0"}
 		equal := measure(t, broker.Command(t, args...), 0)

@@ -28,7 +28,7 @@ type tableDiff struct {
 	// layout is nil before the first reading. It was made at describedAt.
 	layout      *layout
 	describedAt time.Duration
-	// suspects has the key and the doubts of each undecided row, in the order of the keys.
+	// suspects has the key and the mismatches of each undecided row, in the order of the keys.
 	suspects             spool
 	dueAt, pause         time.Duration
 	migrations, failures int

@@ -70,6 +70,7 @@ float4[] | '{0.1}' | '{NaN}'
 numeric[] | '{1.10}' | '{1.1000000000000000000001}'
 bytea[] | ARRAY['a'::bytea] | ARRAY['b'::bytea]
 timestamptz[] | '{2024-01-01 12:00Z}' | '{2024-01-01 12:00+01}'
+timestamp[] | '{2024-01-01 12:00:00.5,NULL}' | '{infinity,0044-03-15 BC}'
 date[] | '{2024-01-01}' | '{2024-01-02}'
 time[] | '{01:00}' | '{01:00:00.1}'
 interval[] | '{1 day}' | '{24:00}'
@@ -103,11 +104,13 @@ geometry | ST_GeomFromText('LINESTRING(0 0,1 1)', 3857) | ST_GeomFromText('LINES
 func TestSyncAndDiffOfEachType(t *testing.T) {
 	all := map[string]server{"postgres": inPostgres(servers.StartPostgres(t)),
 		"mysql": inMySQL(servers.StartMySQL(t)), "mariadb": inMySQL(servers.StartMariaDB(t))}
-	for name, types := range map[string]string{"postgres": postgresTypes, "mysql": mysqlTypes, "mariadb": mariaDBTypes} {
+	sources := map[string]string{"postgres": postgresTypes, "mysql": mysqlTypes, "mariadb": mariaDBTypes}
+	for name, types := range sources {
 		t.Run(name, func(t *testing.T) {
 			from := all[name](t)
 			if name == "postgres" {
-				from.run("CREATE EXTENSION hstore; CREATE TYPE mood AS ENUM ('ok', 'OK'); CREATE DOMAIN amount numeric(5,2)")
+				from.run("CREATE EXTENSION hstore; CREATE TYPE mood AS ENUM ('ok', 'OK')",
+					"CREATE DOMAIN amount numeric(5,2)")
 			}
 			targets := map[string]string{"iceberg": t.TempDir()}
 			for name, create := range all {

@@ -74,8 +74,8 @@ func (r *Reader) describe(ctx context.Context, name stored.Name) (*stored.Table,
 		// Other character sets have characters that do not return from Unicode unchanged.
 		isPlain := strings.HasPrefix(charset, "utf8") || charset == "latin1" || charset == "ascii"
 		t.Columns = append(t.Columns, stored.Column{Name: row.Text(0), Type: typeOf(declared), Declared: declared,
-			IsSearchable: typeOf(declared).Kind == stored.Integer && declared != "year" ||
-				strings.HasSuffix(declared, "char") && isPlain})
+			IsSearchable: (typeOf(declared).Kind == stored.Integer && declared != "year") ||
+				(strings.HasSuffix(declared, "char") && isPlain)})
 	}
 	t.Key, _, err = r.keyOf(ctx, t)
 	return t, err

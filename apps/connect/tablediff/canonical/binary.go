@@ -85,10 +85,11 @@ func appendGeometry(dst, cell []byte) []byte {
 	wkb, err := decodeBytes([]byte(object.WKB))
 	srid, shape := readWKB(wkb)
 	point := appendPoint(nil, strings.Trim(string(object.X), `"`), strings.Trim(string(object.Y), `"`))
-	if err != nil || len(wkb) == 0 || srid != 0 && srid != object.SRID || object.X != nil && string(point) != shape {
+	isInconsistent := (srid != 0 && srid != object.SRID) || (object.X != nil && string(point) != shape)
+	if err != nil || len(wkb) == 0 || isInconsistent {
 		return append(dst, cell...)
 	}
-	return fmt.Append(appendSRID(dst, object.SRID), shape)
+	return append(appendSRID(dst, object.SRID), shape...)
 }
 
 func appendWKB(dst, wkb []byte) []byte {

@@ -90,7 +90,7 @@ func appendNumber(dst, cell []byte) []byte {
 			rest = nil
 		}
 	}
-	if len(rest) > 0 || len(whole) == 0 || len(whole) > 1 && whole[0] == '0' {
+	if len(rest) > 0 || len(whole) == 0 || (len(whole) > 1 && whole[0] == '0') {
 		return append(dst, cell...)
 	}
 	var buffer [48]byte

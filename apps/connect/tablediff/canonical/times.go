@@ -112,7 +112,7 @@ func appendDuration(dst, cell []byte) []byte {
 	if months, days := 12*number(m[1])+number(m[2]), number(m[3]); months != 0 || days != 0 {
 		dst = fmt.Appendf(dst, "%d months %d days ", months, days)
 	}
-	if whole < 0 || whole == 0 && nanos < 0 {
+	if whole < 0 || (whole == 0 && nanos < 0) {
 		dst = append(dst, '-')
 		whole, nanos = -whole, -nanos
 	}

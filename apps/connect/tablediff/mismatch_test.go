@@ -19,13 +19,13 @@ func TestVerdicts(t *testing.T) {
 		"wrongly followed": {func(s uint64) (_, _ uint64) { return min(s, 1), 5 + min(s, 1) }, different},
 		"another writer":   {func(s uint64) (_, _ uint64) { return 0, s + 1 }, different},
 	} {
-		var d doubt
+		var d mismatch
 		d.hashes[source], d.hashes[target] = c.valuesAt(0)
 		got := undecided
 		for second := uint64(1); got == undecided && second < 100; second++ {
 			a, b := c.valuesAt(second)
 			at := time.Duration(second) * time.Second
-			d = readDoubt(d.appendTo(nil))
+			d = readMismatch(d.appendTo(nil))
 			got = d.judge([2]uint64{a, b}, reading{at, at}, 10*time.Second)
 		}
 		if got != c.want {
