@@ -105,11 +105,11 @@ func (m *iam) region(address string) string {
 	if parts := regionalHost.FindStringSubmatch(hostOf(address)); parts != nil {
 		return parts[1]
 	}
-	named := regionInName.FindString(hostOf(address))
-	if region := cmp.Or(named, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")); region != "" {
+	if region := cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")); region != "" {
 		return region
 	}
-	return FindAWSRegion(m.identity.Profile)
+	// A custom name comes last, since it can belong to a proxy in another region.
+	return cmp.Or(FindAWSRegion(m.identity.Profile), regionInName.FindString(hostOf(address)))
 }
 
 // IsIAM reports whether a mechanism is either IAM login.
