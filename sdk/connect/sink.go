@@ -88,6 +88,9 @@ type SinkTask struct {
 	OrderKeys func(ctx context.Context, topic string) (isKept bool, err error)
 	// OffsetsGroup is the consumer group in which an operator sets the sink's offsets.
 	OffsetsGroup string
+	// OtherSinks returns the checkpoints that other connectors of these workers have in the task's
+	// partitions, by name. One of them can be this connector under an earlier name.
+	OtherSinks func() map[string]Checkpoints
 }
 
 // NewTopic is a topic that a sink writes to. A size below 1 is the broker's default.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -59,7 +60,12 @@ func compileProtobuf(use connect.Use, _ format.Schema, message format.Message) (
 	}
 	decode := func(payload []byte) (any, error) {
 		r := protoReader{allowanceFor(payload)}
-		return r.message(root, payload)
+		compiler.cutTimes = 0
+		value, err := r.message(root, payload)
+		if compiler.cutTimes > 0 {
+			value = withCutTimes{value, compiler.cutTimes}
+		}
+		return value, err
 	}
 	return &codec{root.schema, encode, decode, compiler.nodes}, nil
 }
@@ -68,6 +74,8 @@ type protobufCompiler struct {
 	budget
 	config     connect.Config
 	isLossless bool
+	// cutTimes counts the times that have lost digits in the payload that is being decoded.
+	cutTimes int64
 }
 
 // message compiles a type. params are those of the field that has it.
@@ -90,8 +98,15 @@ func (c *protobufCompiler) message(t protobuf.Type, params map[string]string, is
 	}
 	if !m.asWellKnown(t.Name(), params, isRoot || c.config.Bool("wrapper.for.nullables")) {
 		c.asStruct(m, t.Name())
-	} else if c.isLossless && params[itemPrefix+"name"] == "" && params[itemPrefix+"default"] == "" {
+		return m, nil
+	}
+	unit := time.Millisecond
+	if c.isLossless && params[itemPrefix+"name"] == "" && params[itemPrefix+"default"] == "" {
 		m.keepMicros(t.Name()) // such params would be about milliseconds
+		unit = time.Microsecond
+	}
+	if t.Name() == timeMessage || t.Name() == timestampMessage {
+		m.countCuts(unit, &c.cutTimes)
 	}
 	return m, nil
 }

@@ -147,6 +147,17 @@ func (m *protoMessage) keepMicros(name string) {
 	}
 }
 
+// countCuts counts each well-known time that is finer than a unit. Its last field has nanoseconds.
+func (m *protoMessage) countCuts(unit time.Duration, count *int64) {
+	pack := m.pack
+	m.pack = func(fields []any) (any, error) {
+		if nanos, _ := Int64(fields[len(fields)-1]); nanos%int64(unit) != 0 {
+			*count++
+		}
+		return pack(fields)
+	}
+}
+
 func packDate(n []int64) (days int64, ok bool) {
 	date := time.Date(int(n[0]), time.Month(n[1]), int(n[2]), 0, 0, 0, 0, time.UTC)
 	return date.Unix() / (dayMillis / 1000), int64(date.Month()) == n[1] && int64(date.Day()) == n[2]

@@ -36,6 +36,12 @@ type codec struct {
 // withoutSchema is a decoded value that has more than its codec's schema describes.
 type withoutSchema struct{ value any }
 
+// withCutTimes is a decoded value in which some times have lost digits.
+type withCutTimes struct {
+	value any
+	count int64
+}
+
 // nodeBytes estimates the memory of a type in a codec.
 const nodeBytes = 300
 
@@ -72,10 +78,14 @@ type registryConverter struct {
 	writesDefault bool
 	writers       cache[writerKey, *writer]
 	// targets spares requests for equal schemas at other addresses.
-	targets cache[targetKey, *target]
-	readers cache[readerKey, *codec]
-	buffer  []byte
+	targets  cache[targetKey, *target]
+	readers  cache[readerKey, *codec]
+	buffer   []byte
+	cutTimes int64
 }
+
+// CutTimes returns the number of decoded times that have lost digits of their seconds.
+func (c *registryConverter) CutTimes() int64 { return c.cutTimes }
 
 type readerKey struct {
 	schema  *rest.Schema
@@ -155,6 +165,10 @@ func (c *registryConverter) read(ctx context.Context, p rest.Payload, subject st
 	}
 	d.Schema = reader.schema
 	d.Value, err = reader.decode(p.Data)
+	if cut, isCut := d.Value.(withCutTimes); isCut {
+		d.Value = cut.value
+		c.cutTimes += cut.count
+	}
 	if plain, isPlain := d.Value.(withoutSchema); isPlain {
 		d = connect.Data{Value: plain.value}
 	}

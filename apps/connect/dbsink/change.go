@@ -64,10 +64,8 @@ func (s *Sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	if err != nil {
 		return err
 	}
-	if sh.Op != OpInsert && s.options.keyMode != "kafka" && s.task.OrderKeys != nil {
-		if _, err := s.task.OrderKeys(ctx, record.From.Topic); err != nil {
-			return err
-		}
+	if err := s.admit(ctx, sh, record); err != nil {
+		return err
 	}
 	if isMissing {
 		s.reportCreated(d.name, record)
@@ -84,7 +82,7 @@ func (s *Sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	lines, e := s.filling.lines, s.options.NewEncoding()
 	e.IsCaptured = c.isCaptured
 	e.Counts = s.Counts
-	e.FollowsTypes = s.options.evolves && !s.options.behavior.keepsColumnTypes && !e.Rounds
+	e.FollowsTypes = s.options.widens && !e.Rounds
 	e.keptFloats = d.table.keptFloats
 	if c.isCaptured {
 		e.record = record

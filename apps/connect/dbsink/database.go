@@ -2,6 +2,7 @@ package dbsink
 
 import (
 	"context"
+	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -119,6 +120,11 @@ type Table struct {
 	// checkedIn is the transaction in which the definition was last read.
 	checkedIn int64
 	shapes    map[string]*Shape
+	// identity was read at identified.
+	identity   Identity
+	identified time.Time
+	// isCompared is set once the offsets of other connectors can no longer stop an insert.
+	isCompared bool
 	// refusedTypes has the refusal for a column and a wider type. Each attempt locks the table.
 	refusedTypes map[[2]string]error
 	// keptFloats has the fields whose float columns could not be widened.

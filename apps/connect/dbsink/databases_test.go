@@ -4,6 +4,7 @@ package dbsink_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -31,6 +32,10 @@ type database struct {
 	run        func(statements ...string)
 	// rows returns a line for each row, with | between its values.
 	rows func(query string) []string
+	// group and name identify the next task's connector. Both are random if they are empty.
+	group, name string
+	checkpoint  connect.Checkpoint
+	level       int
 }
 
 func TestPostgres(t *testing.T) {
@@ -88,7 +93,9 @@ func runSuite(t *testing.T, db database) {
 		"tasks": testWideningByTwoTasks, "refusals": testRefusedWidening, "modes": testAssumedModes,
 		"keys": testInexactKeys, "hours": testKeysInARepeatedHour, "arrays": testInexactArrays,
 		"floats": testRetypedFloats, "keptFloats": testKeptFloats, "texts": testRetypedToText,
-		"advice": testAdviceKeepsRows,
+		"advice": testAdviceKeepsRows, "edition": testEdition05, "renamed": testRenamedSink,
+		"refilled": testNewNameForAnEmptiedTable, "unnoted": testRenamedAtAHeldLevel, "swapped": testSwappedTable,
+		"ordered": testOrderIsAskedOnce,
 	} {
 		t.Run(name, func(t *testing.T) {
 			db.T = t
@@ -132,6 +139,8 @@ type task struct {
 	next     int64
 	rejected map[int64]error
 	status   map[string]string
+	// orderings counts the calls of OrderKeys.
+	orderings int
 }
 
 func (db database) open(topic string, settings ...string) *task {
@@ -147,10 +156,15 @@ func (db database) open(topic string, settings ...string) *task {
 	k := &task{db: db, from: connect.Partition{Topic: topic}, rejected: map[int64]error{}, status: map[string]string{}}
 	accept := func(context.Context, connect.Checkpoints) error { return nil }
 	sink, err := connector.OpenSink(db.Context(), &connect.SinkTask{
-		Task: connect.Task{Name: rand.Text(), Config: config, Log: slog.New(slog.DiscardHandler),
+		Task: connect.Task{Group: cmp.Or(db.group, rand.Text()), Name: cmp.Or(db.name, rand.Text()),
+			FeatureLevel: db.level, Config: config, Log: slog.New(slog.DiscardHandler),
 			Report: func(name, value string) { k.status[name] = value }},
-		Checkpoints: connect.Checkpoints{k.from: {}}, Partitions: map[string]int32{topic: 1},
-		Commit: accept, Rewind: accept,
+		Checkpoints: connect.Checkpoints{k.from: db.checkpoint}, Partitions: map[string]int32{topic: 1},
+		Commit: accept, Rewind: accept, OffsetsGroup: "g",
+		OrderKeys: func(context.Context, string) (bool, error) {
+			k.orderings++
+			return true, nil
+		},
 		Reject: func(_ context.Context, r *connect.Record, reason error) error {
 			k.rejected[r.Offset] = reason
 			return nil
@@ -158,6 +172,7 @@ func (db database) open(topic string, settings ...string) *task {
 	})
 	db.must(err)
 	db.Cleanup(func() { sink.Close() })
+	k.next = db.checkpoint.Next
 	k.Sink = sink.(*dbsink.Sink)
 	return k
 }

@@ -38,10 +38,6 @@ type behavior struct {
 	refusesCloudEvents bool
 	// hasShortStrings creates MySQL's columns for strings as varchar(256).
 	hasShortStrings bool
-	// keepsColumnTypes never widens a column.
-	keepsColumnTypes bool
-	// mergesTables only reports topics whose names give the same table.
-	mergesTables bool
 }
 
 func behaviorOf(c connect.Config) behavior {
@@ -56,8 +52,6 @@ func behaviorOf(c connect.Config) behavior {
 			deletesByValue:     true,
 			skipsSchemaChanges: true,
 			refusesCloudEvents: true,
-			mergesTables:       true,
-			keepsColumnTypes:   true,
 		}
 	case strings.TrimSpace(c.Text("connector.class")) == debeziumClass:
 		// This name chooses the tables with our behavior too, as for a connector of release 0.3.0.
@@ -65,8 +59,6 @@ func behaviorOf(c connect.Config) behavior {
 	case c.JavaClass() != "":
 		return behavior{
 			splitsNamesAtDots: true,
-			keepsColumnTypes:  true,
-			mergesTables:      true,
 			hasShortStrings:   c.JavaClass() == aivenClass,
 		}
 	}
@@ -123,6 +115,7 @@ func javaClasses(driverSettings []connect.Setting) []connect.JavaClass {
 func javaDefaults(own map[string]string) map[string]string {
 	maps.Copy(own, map[string]string{"insert.mode": "insert", "pk.mode": "none", "delete.enabled": "false", "truncate.enabled": "false",
 		"round.values": "true", "trust.values": "true", "trust.tables": "true", "offsets.table.optional": "true"})
+	maps.Copy(own, map[string]string{"widen.columns": "false", "tables.merge": "warn", "rename.check": "warn"})
 	return own
 }
 

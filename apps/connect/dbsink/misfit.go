@@ -64,7 +64,7 @@ func (e *Encoding) Count(name string) {
 // mayWiden reports whether the sink changes a column's type for a value. In a change event without
 // a schema, the column's scale decides what a decimal or a time means, so it must stay.
 func (o *Options) mayWiden(m *Misfit, isCaptured bool) bool {
-	return o.evolves && !o.behavior.keepsColumnTypes && m.Wider != "" && IsTooNarrow(m.Reason) &&
+	return o.widens && m.Wider != "" && IsTooNarrow(m.Reason) &&
 		(!m.IsScaled || !isCaptured || m.Field.Schema != nil)
 }
 

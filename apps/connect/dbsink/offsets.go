@@ -30,6 +30,9 @@ type offsets struct {
 	// hasWritten has the partitions whose records have changed a table in this lineage.
 	hasWritten   map[connect.Partition]bool
 	predecessors map[connect.Partition]predecessor
+	trails       map[connect.Partition]trail
+	// others has the rows of other connectors that were ahead when the task was opened.
+	others map[connect.Partition][]NamedRow
 }
 
 // mark is the offset after a record, with that record's checksum.
@@ -53,6 +56,7 @@ type OffsetRow struct {
 
 // lastRecord is the form of that column: next_offset, and the checksum of the record before it.
 // A worker that does not know the column leaves a value whose offset differs.
+// From feature level 6 on, a [trail] follows.
 const lastRecord = "%d:%x"
 
 func (r OffsetRow) partition() connect.Partition {
@@ -79,12 +83,22 @@ type OffsetTable interface {
 	Count(ctx context.Context, rows []OffsetRow) (int, error)
 	// Update stores Next and Last in such rows, and returns their number.
 	Update(ctx context.Context, rows []OffsetRow) (int, error)
+
+	// Others returns the rows of the other connectors in the owner's group.
+	Others(ctx context.Context) ([]NamedRow, error)
+	// ReplaceInOthers replaces a text in their last_record, outside any transaction.
+	ReplaceInOthers(ctx context.Context, old, replacement string) error
+	// IsEmpty is false if the user may not read the table. It runs outside any transaction.
+	IsEmpty(ctx context.Context, t *Table) (bool, error)
+	// Identify returns zero if the identity is unknown, as for a view.
+	Identify(ctx context.Context, t *Table) (Identity, error)
 }
 
 // claimOffsets fences earlier tasks, and lowers the task's checkpoints to what the database has.
 func claimOffsets(ctx context.Context, db Database, t *connect.SinkTask, settings *Options) (_ *offsets, err error) {
 	o := &offsets{db: db, task: t, owner: rand.Text(), stored: map[connect.Partition]int64{},
-		hasWritten: map[connect.Partition]bool{}, predecessors: map[connect.Partition]predecessor{}}
+		hasWritten: map[connect.Partition]bool{}, predecessors: map[connect.Partition]predecessor{},
+		trails: map[connect.Partition]trail{}}
 	if isLacking, err := o.startWithoutTable(ctx, settings); isLacking || err != nil {
 		return o, err
 	}
@@ -118,7 +132,8 @@ func claimOffsets(ctx context.Context, db Database, t *connect.SinkTask, setting
 		t.Checkpoints[p] = c
 		o.hasWritten[p] = o.stored[p] > firsts[p]
 	}
-	return o, nil
+	o.reportReplaced()
+	return o, o.loadOthers(ctx)
 }
 
 func (o *offsets) state(p connect.Partition, first int64) string {
@@ -152,6 +167,7 @@ func (o *offsets) claim(ctx context.Context, claims connect.Checkpoints) (connec
 			c = connect.Checkpoint{Next: row.Stored}
 		}
 		own[row.partition()] = c
+		o.trails[row.partition()] = trailIn(row.Last)
 	}
 	if err := o.task.Commit(ctx, claims); err != nil {
 		return nil, err
@@ -219,7 +235,7 @@ func (o *offsets) commit(ctx context.Context, next map[connect.Partition]mark) e
 		if stored, isOwn := o.stored[p]; isOwn && at.next > stored {
 			row := o.rowOf(p)
 			row.Next = at.next
-			row.Last = fmt.Sprintf(lastRecord, at.next, at.checksum)
+			row.Last = fmt.Sprintf(lastRecord, at.next, at.checksum) + o.trailText(p)
 			advanced = append(advanced, row)
 		}
 	}

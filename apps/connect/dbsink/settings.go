@@ -33,7 +33,11 @@ func settings() []connect.Setting {
 		{Name: "field.exclude.list", Kind: connect.List, Doc: "The fields of the value that are left out, as FIELD or TOPIC:FIELD."},
 		{Name: "auto.create", Kind: connect.Boolean, Default: "false", Doc: "Creates missing tables."},
 		{Name: "auto.evolve", Kind: connect.Boolean, Default: "false", Doc: "Adds and widens columns."},
-		{Name: "tables.merge", Kind: connect.Boolean, Default: "false",
+		{Name: "widen.columns", Kind: connect.Boolean, Default: "true",
+			Doc: "With false, auto.evolve only adds columns."},
+		{Name: "rename.check", Default: "true", Choices: []string{"true", "warn", "false"},
+			Doc: "Refuses to insert records that the table has from a connector of another name."},
+		{Name: "tables.merge", Default: "false", Choices: []string{"false", "warn", "true"},
 			Doc: "Lets topics whose names give the same table replace each other's rows."},
 		{Name: "tables.must.exist", Kind: connect.Boolean, Default: "false",
 			Doc: "Has validation refuse a missing table that the sink would not create."},
@@ -114,6 +118,7 @@ type Options struct {
 	readsEvents        bool
 	included, excluded []string
 	creates, evolves   bool
+	widens             bool
 	Modes              Modes
 	batchRows          int
 
@@ -147,6 +152,7 @@ func (all Dialects) NewOptions(t *connect.Task) (*Options, error) {
 		Modes:       modesOf(c),
 		batchRows:   int(max(c.Int("batch.size"), 1)),
 	}
+	o.widens = o.evolves && c.Bool("widen.columns")
 	o.TrustsTables = c.Bool("trust.tables")
 	o.RejectsRefused = c.Bool("reject.refused.rows") && c.Text("errors.tolerance") == "all" &&
 		strings.TrimSpace(c.Text("errors.deadletterqueue.topic.name")) != ""

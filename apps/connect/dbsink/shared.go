@@ -64,7 +64,7 @@ type sharedTable struct {
 func (s *Sink) isMergeMeant(topics []string, topic string, r *Row) bool {
 	o := s.options
 	mayKeepKeysApart := o.keyMode == "kafka" || o.transformsKeys || r.HasKey(o.fold("__dbz__physicalTableIdentifier"))
-	if r.Op == OpInsert || mayKeepKeysApart || o.behavior.mergesTables {
+	if r.Op == OpInsert || mayKeepKeysApart || s.task.Config.Text("tables.merge") == "warn" {
 		return true
 	}
 	for p, hasWritten := range s.offsets.hasWritten {

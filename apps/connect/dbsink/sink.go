@@ -28,6 +28,9 @@ type Sink struct {
 	tables       map[TableName]*Table
 	// shared has all topics of each shared table until it is reported; nil before the first row.
 	shared map[sharedTable][]string
+	// admitted has the uses of tables that were checked since admittedAt.
+	admitted   map[use]bool
+	admittedAt time.Time
 	// shapes counts those in the tables' caches.
 	shapes int
 	// row and signature are reused for each record.
@@ -79,6 +82,10 @@ func (all Dialects) open(ctx context.Context, t *connect.SinkTask) (connect.Sink
 
 // Put implements [connect.Sink].
 func (s *Sink) Put(ctx context.Context, records []connect.Record) error {
+	if time.Since(s.admittedAt) >= admitInterval {
+		s.admitted = map[use]bool{}
+		s.admittedAt = time.Now()
+	}
 	for i := range records {
 		record := &records[i]
 		if record.Offset < s.offsets.stored[record.From] {

@@ -43,17 +43,7 @@ type Encoding struct {
 // IsFromMySQL reports whether the record was captured from MySQL or MariaDB. Their booleans can be
 // numbers, and their unsigned numbers negative.
 func (e *Encoding) IsFromMySQL() bool {
-	if e.record == nil {
-		return false
-	}
-	source, _ := e.record.Value.Field("source")
-	name := convert.TextField(source, "connector")
-	for _, h := range e.record.Headers {
-		if h.Key == "__debezium.context.connectorName" {
-			name = string(h.Value)
-		}
-	}
-	return name == "mysql" || name == "mariadb"
+	return e.record != nil && cdc.IsFromMySQL(e.record)
 }
 
 // NewEncoding returns that of a record which is no change event.
@@ -107,32 +97,11 @@ func LogicalName(s *connect.Schema) string {
 	return s.Name
 }
 
-// SplitNumber returns the digits of a number without zeros at either end, and the power of ten of
-// the last one.
-func SplitNumber(dst, text []byte) (digits []byte, power int) {
-	isFraction := false
-	for i, b := range text {
-		if b == 'e' || b == 'E' {
-			exponent, _ := strconv.ParseInt(string(bytes.TrimSpace(text[i+1:])), 10, 32)
-			power += int(exponent)
-			break
-		}
-		isDigit := '0' <= b && b <= '9'
-		if isDigit && isFraction {
-			power--
-		}
-		if isDigit && (b != '0' || len(dst) > 0) {
-			dst = append(dst, b)
-		}
-		isFraction = isFraction || b == '.'
-	}
-	digits = bytes.TrimRight(dst, "0")
-	return digits, power + len(dst) - len(digits)
-}
+// SplitNumber is [cdc.SplitNumber] for the dialects.
+func SplitNumber(dst, text []byte) (digits []byte, power int) { return cdc.SplitNumber(dst, text) }
 
 // CheckFloat passes a number if the nearest float, printed with as many digits, gives it back.
 func CheckFloat(text []byte, bits int) error {
-	const digitsMax = 800
 	if bytes.ContainsAny(text, "xX") {
 		return errors.New("it is no decimal number")
 	}
@@ -141,15 +110,8 @@ func CheckFloat(text []byte, bits int) error {
 		return nil
 	}
 	f, err := strconv.ParseFloat(string(bytes.TrimSpace(text)), bits)
-	if err != nil {
+	if err != nil || cdc.PrintsAs(f, bits, digits, true) {
 		return nil
-	}
-	for _, precision := range []int{-1, min(len(digits), digitsMax) - 1} {
-		printed, _ := SplitNumber(make([]byte, 0, 40),
-			strconv.AppendFloat(make([]byte, 0, 40), f, 'e', precision, bits))
-		if bytes.Equal(printed, digits) {
-			return nil
-		}
 	}
 	return ErrRounded
 }

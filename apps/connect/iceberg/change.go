@@ -101,11 +101,12 @@ func fieldAt(d connect.Data, path []string) connect.Data {
 // appendFields appends those of a row, with the units that the headers have for plain JSON.
 func (c *change) appendFields(fields []rows.Field, row connect.Data) []rows.Field {
 	hasUnits := row.Schema == nil && c.isCaptured
+	isFromMySQL := hasUnits && cdc.IsFromMySQL(c.record)
 	for name, d := range convert.Fields(row) {
 		if hasUnits {
 			d = cdc.WithUnit(d, c.event.Unit(name))
 		}
-		fields = append(fields, rows.Field{Name: c.newName(row, name), Data: d})
+		fields = append(fields, rows.Field{Name: c.newName(row, name), Data: d, IsFromMySQL: isFromMySQL})
 	}
 	return fields
 }

@@ -14,6 +14,7 @@ import (
 
 const (
 	typesEnding, renamesEnding = "column-types", "renamed-columns"
+	stringsSetting             = "string.format"
 	// inferredProperty is true in a table whose types the sink has chosen.
 	inferredProperty = "troupe.infer-types"
 )

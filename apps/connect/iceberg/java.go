@@ -42,7 +42,8 @@ func javaClasses() []connect.JavaClass {
 		Name: apacheClass,
 		Defaults: map[string]string{createSetting: "false", evolveSetting: "false", optionalSetting: "false",
 			nullDefaultSetting: "true", upsertSetting: "false", eventsSetting: "false", metadataSetting: "",
-			intervalSetting: "300000", maintainSetting: "false", ignoreCaseSetting: "false"},
+			intervalSetting: "300000", maintainSetting: "false", ignoreCaseSetting: "false",
+			stringsSetting: "physical"},
 		Settings: slices.Concat(
 			// These configure the control topic and its coordinator, which only Java's sink writes.
 			connect.Ignored("iceberg.control.topic", "iceberg.control.group-id", "iceberg.control.group-id-prefix",

@@ -23,7 +23,9 @@ func (t *target) admit(ctx context.Context, r *connect.Record) (err error) {
 	if t.shape.keys == nil {
 		return t.checkOverlap(r)
 	}
-	if task := t.session.task; !t.isOrdered && task.OrderKeys != nil && task.Partitions[r.From.Topic] > 1 {
+	if task := t.session.task; t.askedTopic != r.From.Topic && task.OrderKeys != nil &&
+		task.Partitions[r.From.Topic] > 1 {
+		t.askedTopic = r.From.Topic
 		t.isOrdered, err = task.OrderKeys(ctx, r.From.Topic)
 	}
 	return err

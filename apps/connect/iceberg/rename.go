@@ -2,12 +2,12 @@ package iceberg
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/apps/connect/state"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -26,6 +26,8 @@ type overlap struct {
 	end  int64
 	// timeMS is the time of that name's last commit. A later record is from a newer topic.
 	timeMS int64
+	// isWarning is set if neither name refuses to share the table.
+	isWarning bool
 }
 
 // otherNames returns the offsets of these workers' other connectors, by name.
@@ -61,31 +63,53 @@ func (o offsets) provenMarks() []mark {
 	return all
 }
 
-// sharing returns the value for the next commit. It stays empty for a connector of release 0.5.0,
-// which may share its table with another of that release.
-func (t *target) sharing(own offsets) string {
-	switch {
-	case !t.session.task.Config.Bool(renameCheckSetting):
+// sharing returns the value for the next commit. It is empty for "warn", as in release 0.5.0.
+func (t *target) sharing() string {
+	switch t.session.task.Config.Text(renameCheckSetting) {
+	case "false":
 		return sharingAllowed
-	case own.Marks != nil && own.Sharing == "":
-		return ""
+	case "true":
+		return sharingRefused
 	}
-	return sharingRefused
+	return ""
+}
+
+// findUnmarked finds the names whose checkpoints show commits that the table has no offsets for. A
+// copy that has taken the table's place can still have their rows.
+func (t *target) findUnmarked(own offsets) {
+	s := t.session
+	t.unmarked = map[connect.Partition]overlap{}
+	if !own.foundRows() || t.sharing() == sharingAllowed || s.task.OtherSinks == nil {
+		return
+	}
+	for name, checkpoints := range s.task.OtherSinks() {
+		if _, isMarked := own.others[name]; isMarked {
+			continue
+		}
+		for p, c := range checkpoints {
+			end := newPlace(c).note.Tables[s.options.noteName(t.name)].Next
+			if t.stored[p].Next == 0 && end > max(s.places[p].durable, t.unmarked[p].end) {
+				t.unmarked[p] = overlap{name, end, time.Now().UnixMilli(), t.sharing() == ""}
+			}
+		}
+	}
 }
 
 // findOverlaps reports whether another name has committed records that wait for this task's commit.
 func (t *target) findOverlaps(own offsets) (isOvertaken bool) {
-	found, sharing := map[connect.Partition]overlap{}, t.sharing(own)
+	found, sharing := maps.Clone(t.unmarked), t.sharing()
 	for name, other := range own.others {
-		isShared := sharing == sharingAllowed || other.Sharing == sharingAllowed || sharing+other.Sharing == ""
+		isShared := sharing == sharingAllowed || other.Sharing == sharingAllowed
+		isWarning := sharing+other.Sharing == ""
 		if isShared || !own.hasRows || other.TimeMS <= own.EmptyMS {
 			continue
 		}
 		for _, m := range other.Marks {
 			p := m.from()
 			if at := t.session.places[p]; at != nil && m.Next > max(at.durable, t.stored[p].Next, found[p].end) {
-				found[p] = overlap{name, m.Next, other.TimeMS}
-				isOvertaken = isOvertaken || (m.Next > t.overlaps[p].end && t.next[p].Next > t.stored[p].Next)
+				found[p] = overlap{name, m.Next, other.TimeMS, isWarning}
+				isWaiting := m.Next > t.overlaps[p].end && t.next[p].Next > t.stored[p].Next
+				isOvertaken = isOvertaken || (isWaiting && !isWarning)
 			}
 		}
 	}
@@ -99,11 +123,14 @@ func (t *target) checkOverlap(r *connect.Record) error {
 	if r.Offset >= other.end || r.Time.After(time.UnixMilli(other.timeMS).Add(clockSkewMax)) {
 		return nil
 	}
+	if other.isWarning {
+		delete(t.overlaps, r.From)
+		state.ReportRepeated(t.session.task, t.name, other.name)
+		return nil
+	}
 	ends := map[connect.Partition]int64{}
 	for p, o := range t.overlaps {
 		ends[p] = o.end
 	}
-	return fmt.Errorf("it has the offsets of the connector %.200q for %s, so these records would be appended again. "+
-		"If that is wanted, set %s=false. To take that connector's place, stop both, and resume this one after: %s",
-		other.name, r.From.Topic, renameCheckSetting, t.session.seekCommand(ends))
+	return state.RepeatError(t.session.task, other.name, ends)
 }

@@ -53,3 +53,14 @@ func testEarlierRowsAsTexts(f *fixture) {
 	f.open(stopping).write(`{"n":1.0,"v":{"a":1.10,"b":null,"c":[]}}`).write(`{"n":"x","v":"x"}`)
 	f.want(`{"n":"1","v":"{\"a\":1.1}"}`, `{"n":"x","v":"x"}`)
 }
+
+// testPlainBooleans flips MySQL's BOOLEAN in events without schemas, also in a table's first batch.
+func testPlainBooleans(f *fixture) {
+	change := func(id int, values string) string {
+		return fmt.Sprintf(`{"id":%d}|{"op":"c","source":{"connector":"mysql"},"after":{"id":%[1]d,%s}}`, id, values)
+	}
+	f.open(stopping).write(change(1, `"a":2,"b":true,"c":true`), change(2, `"a":0,"b":false,"c":0`)).
+		write(change(3, `"a":true,"b":2,"c":false`))
+	f.want(`{"a":2,"b":1,"c":1,"id":1}`, `{"a":0,"b":0,"c":0,"id":2}`, `{"a":1,"b":2,"c":0,"id":3}`)
+	f.wantDetail("changed values", "")
+}

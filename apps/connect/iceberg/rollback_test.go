@@ -21,7 +21,8 @@ import (
 
 var rereadingTests = []func(*fixture){testReplacedTable, testCopyInPlace, testRollbackBeforeTheSink,
 	testRenamedConnector, testOldNameKeepsRunning, testRollbackPastARename, testNewNameForAnEmptiedTable,
-	testOffsetsOfManyPartitions, testAddedPartitions, testOrigins}
+	testOffsetsOfManyPartitions, testAddedPartitions, testOrigins, testSwappedAndRenamed,
+	testAnotherNameAfterUnmarkedRows, testRequestsOfACommit, testEdition05, testPlainBooleans}
 
 const fromStart = "offsets on: troupe group seek connect-sink t:0=0"
 

@@ -1,7 +1,6 @@
 package iceberg
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -260,13 +259,20 @@ func (s *sink) checkTables(ctx context.Context) error {
 	if len(s.targets) < 2 || s.session.options.followsTopics() {
 		return nil
 	}
+	fenced := time.Now()
 	for name, t := range s.targets {
 		if maps.Equal(t.stored, t.next) {
 			continue
 		}
-		if err := cmp.Or(t.checkUnchanged(ctx), s.session.checkFence(ctx)); err != nil {
+		err := t.checkUnchanged(ctx)
+		if err == nil && time.Since(fenced) > time.Second { // a stopped task gets time while it commits
+			err = s.session.checkFence(ctx)
+			fenced = time.Now()
+		}
+		if err != nil {
 			return inTable(name, err)
 		}
+		t.isChecked = true
 	}
 	return nil
 }

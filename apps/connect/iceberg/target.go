@@ -30,14 +30,19 @@ type target struct {
 	writer *delta.Writer
 	// loaded is when the catalog was last asked.
 	loaded time.Time
-	shape  shape
+	// isChecked is set if that was for the next attempt to commit.
+	isChecked bool
+	shape     shape
 
 	// stored has the task's marks in the table, and next those after the waiting changes.
 	stored, next marks
 	progress     tablestatus.Table
 
-	overlaps map[connect.Partition]overlap
+	// overlaps includes unmarked, which the checkpoints of other connectors have shown.
+	overlaps, unmarked map[connect.Partition]overlap
 
+	// askedTopic is the last topic for which the task was asked for the order of keys.
+	askedTopic string
 	// isOrdered is set once the task is known to get each key's records in their order.
 	isOrdered bool
 	order     order
@@ -101,6 +106,7 @@ func (t *target) resume(ctx context.Context) error {
 	}
 	t.stored = all.of(s.places)
 	t.next = maps.Clone(t.stored)
+	t.findUnmarked(all)
 	t.findOverlaps(all)
 	for p, at := range s.places {
 		if _, has := t.stored[p]; !has && all.foundRows() && !s.options.isDynamic {
@@ -212,8 +218,12 @@ func (t *target) commit(ctx context.Context) error {
 // attempts from the same offsets, by any task and however late they arrive, at most one is applied.
 func (t *target) tryCommit(ctx context.Context) error {
 	s := t.session
-	if err := t.refresh(ctx); err != nil {
-		return err
+	isFresh := t.isChecked && time.Since(t.loaded) < lookupInterval
+	t.isChecked = false
+	if !isFresh {
+		if err := t.refresh(ctx); err != nil {
+			return err
+		}
 	}
 	all, err := t.offsets(ctx)
 	switch own := all.of(s.places); {
@@ -234,7 +244,7 @@ func (t *target) tryCommit(ctx context.Context) error {
 	}
 	c.SnapshotID = table.NewSnapshotID()
 	next := offsets{Snapshot: c.SnapshotID, Sequence: t.table.NextSequenceNumber(), TimeMS: time.Now().UnixMilli(),
-		Marks: all.with(t.next), FoundRows: all.foundRows(), Sharing: t.sharing(all), EmptyMS: all.EmptyMS}
+		Marks: all.with(t.next), FoundRows: all.foundRows(), Sharing: t.sharing(), EmptyMS: all.EmptyMS}
 	if !all.hasRows && len(all.others) > 0 {
 		next.EmptyMS = next.TimeMS
 	}

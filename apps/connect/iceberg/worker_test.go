@@ -155,7 +155,7 @@ func testLosslessConverters(f *fixture) {
 			`{"a":` + epoch + `000001Z","b":` + epoch + `001000"}`, `{"a":1,"b":` + epoch + `001000Z"}`},
 		{"Protobuf", sr.TypeProtobuf, `syntax = "proto3"; import "google/protobuf/timestamp.proto"; ` +
 			`import "google/type/timeofday.proto"; message R { google.protobuf.Timestamp a = 1; google.type.TimeOfDay b = 2; }`,
-			"\x00\x0a\x03\x10\xe8\x07\x12\x05\x08\x01\x20\xe8\x07",
+			"\x00\x0a\x03\x10\xe9\x07\x12\x05\x08\x01\x20\xe8\x07",
 			`{"a":` + epoch + `000001Z","b":"01:00:00.000001"}`, `{"a":` + epoch + `000000Z","b":"01:00:00.000000"}`},
 		{"JsonSchema", sr.TypeJSON, `{"type":"object","properties":{"a":{"type":"integer"}}}`,
 			`{"a":1,"b":[2]}`, `{"a":1,"b":[2]}`, `{"a":1}`},
@@ -175,6 +175,9 @@ func testLosslessConverters(f *fixture) {
 				c.AwaitError(topic, "the schema lacks this property")
 			} else {
 				f.await(c, want)
+			}
+			if format.kind == sr.TypeProtobuf {
+				awaitDetail(c, topic, "cut times", map[string]string{"IcebergSink": "1:", apacheClass: "2:"}[class])
 			}
 		}
 	}

@@ -32,6 +32,16 @@ var defaultsOf04 = map[string]string{
 	"snapshot.after.gaps":    "true",
 }
 
+// defaultsOf05 apply under any class name, in all editions before 0.6.
+var defaultsOf05 = map[string]string{
+	"widen.columns":          "false",
+	"tables.merge":           "warn",
+	"rename.check":           "warn",
+	"string.format":          "physical",
+	"snapshot.altered.scope": "values",
+	"topic.collisions":       "warn",
+}
+
 // EditionOf returns the edition of a name; empty if the name is new. stored are the settings that a
 // worker has stored, or nil.
 //
@@ -62,14 +72,35 @@ func WithEdition(settings map[string]string, e state.Edition) map[string]string 
 	return all
 }
 
+func editionIn(settings map[string]string) state.Edition {
+	chosen := strings.TrimSpace(settings[editionSetting])
+	return state.Edition(cmp.Or(chosen, settings[editionMark], string(state.Edition06)))
+}
+
+// OrdersKeysUnasked reports whether a sink without key.order gets that order at its first upsert.
+// The tables of defaults lack this rule, since only a sink's records show whether it matters.
+func OrdersKeysUnasked(settings map[string]string) bool {
+	return editionIn(settings) >= state.Edition06
+}
+
+// withKeptDefaults returns a connector's own settings with the defaults of the edition in settings.
+func withKeptDefaults(own []connect.Setting, settings map[string]string) []connect.Setting {
+	own = slices.Clone(own)
+	for i, s := range own {
+		if value, differs := defaultsOf05[s.Name]; differs && editionIn(settings) < state.Edition06 {
+			own[i].Default = value
+		}
+	}
+	return own
+}
+
 // keptDefaults returns the defaults of a Java class that the edition in settings replaces.
 func keptDefaults(java *connect.JavaClass, settings map[string]string) map[string]string {
 	// No earlier release than 0.5.0 has written to these databases.
 	if url := settings["connection.url"]; strings.Contains(url, "mysql://") || strings.Contains(url, "mariadb://") {
 		return nil
 	}
-	edition := cmp.Or(strings.TrimSpace(settings[editionSetting]), settings[editionMark])
-	kept := maps.Clone(editionDefaults[state.Edition(edition)])
+	kept := maps.Clone(editionDefaults[editionIn(settings)])
 	maps.DeleteFunc(kept, func(name, _ string) bool { return java.Defaults[name] == "" })
 	return kept
 }
@@ -77,20 +108,26 @@ func keptDefaults(java *connect.JavaClass, settings map[string]string) map[strin
 // DescribeEdition lists the earlier defaults that a connector keeps without naming them. It is
 // empty if there are none.
 func (c *Catalog) DescribeEdition(settings map[string]string) string {
-	_, java, _ := c.Resolve(settings)
-	if java == nil || strings.TrimSpace(settings[editionSetting]) != "" {
+	connector, java, err := c.Resolve(settings)
+	if err != nil || strings.TrimSpace(settings[editionSetting]) != "" {
 		return ""
 	}
+	_, newestClass, _ := c.Resolve(WithEdition(settings, state.Edition06))
+	newest, release := newestClass.Adapt(connector.Settings), "0.5.0"
 	var pairs []string
-	for name, value := range keptDefaults(java, settings) {
-		if settings[name] == "" {
-			pairs = append(pairs, name+"="+value)
+	for i, s := range java.Adapt(withKeptDefaults(connector.Settings, settings)) {
+		if s.Default == newest[i].Default || settings[s.Name] != "" {
+			continue
+		}
+		pairs = append(pairs, s.Name+"="+s.Default)
+		if defaultsOf04[s.Name] != "" {
+			release = "0.4.0"
 		}
 	}
 	if len(pairs) == 0 {
 		return ""
 	}
 	slices.Sort(pairs)
-	return "it keeps defaults of Troupe 0.4.0, since its name may date from that release or its feature level: " +
-		strings.Join(pairs, ", ") + "; " + editionSetting + "=0.5 gives the newer defaults"
+	return "it keeps defaults of Troupe " + release + ", since its name may date from that release or its feature " +
+		"level: " + strings.Join(pairs, ", ") + "; " + editionSetting + "=0.6 gives the newer defaults"
 }

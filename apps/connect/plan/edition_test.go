@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/troupe-broker/troupe/apps/connect/state"
@@ -52,6 +53,20 @@ func TestAnEditionChoosesDefaults(t *testing.T) {
 		_, java, err := sinkCatalog().Resolve(WithEdition(settings, c.edition))
 		if err != nil || java.Defaults["trust.values"] != c.want {
 			t.Errorf("%+v: got %+v, %v", c, java, err)
+		}
+	}
+}
+
+func TestEarlierEditionsKeepTheDefaultsOfShortNames(t *testing.T) {
+	own := []connect.Setting{{Name: "snapshot.altered.scope", Default: "all"},
+		{Name: "topic.collisions", Default: "fail"}}
+	catalog := &Catalog{Connectors: []*connect.Connector{{Class: "Own", Settings: own}}}
+	for edition, isKept := range map[state.Edition]bool{"0.3": true, "0.4": true, "0.5": true, "0.6": false} {
+		settings := WithEdition(map[string]string{"connector.class": "Own"}, edition)
+		got := catalog.DescribeEdition(settings)
+		if strings.Contains(got, "snapshot.altered.scope=values, topic.collisions=warn") != isKept ||
+			OrdersKeysUnasked(settings) == isKept {
+			t.Errorf("edition %s: %q", edition, got)
 		}
 	}
 }

@@ -92,7 +92,7 @@ func (c *Catalog) describeDefaults(stored map[string]string) string {
 	switch kept := c.DescribeEdition(stored); {
 	case strings.TrimSpace(stored["behavior"]) != "" || !IsMarked(c.Mark(stored)):
 		return kept
-	case kept != "":
+	case kept != "" && IsMarked(stored):
 		return "its Java class names get Java's defaults and formats, but " + kept
 	case IsMarked(stored):
 		return "its Java class names get Java's defaults and formats; behavior=troupe gives those of Troupe 0.3.0"

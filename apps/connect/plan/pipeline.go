@@ -106,6 +106,16 @@ func (p *Pipeline) Decode(ctx context.Context, in *kgo.Record, r *connect.Record
 	return p.transform(r)
 }
 
+// CutTimes returns the number of times that have lost digits in the converters.
+func (p *Pipeline) CutTimes() (count int64) {
+	for _, c := range []converter{p.key, p.value} {
+		if counter, counts := c.Converter.(interface{ CutTimes() int64 }); counts {
+			count += counter.CutTimes()
+		}
+	}
+	return count
+}
+
 // MayHideKey reports whether a transform that did not run to its end may have masked the key.
 func (p *Pipeline) MayHideKey(f *Failure) bool {
 	first := slices.IndexFunc(p.transforms, func(t transform) bool { return t.class == f.Class })

@@ -17,6 +17,7 @@ const (
 	Edition03 Edition = "0.3"
 	Edition04 Edition = "0.4"
 	Edition05 Edition = "0.5"
+	Edition06 Edition = "0.6"
 )
 
 // Releases 0.4.0 and 0.5.0 only test whether these keys exist, so Edition03 needs its own key.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -47,8 +48,6 @@ type Progress struct {
 	// Earlier are the places in the last topics that had this name, since those can be undeleted. It
 	// is empty below feature level 6.
 	Earlier []Earlier `json:"earlier,omitempty"`
-	// MayOrder is set if the lineage began at feature level 6. One task may then get the whole topic.
-	MayOrder bool `json:"may_order,omitempty"`
 }
 
 // Earlier is where a sink was in a topic when another took its name.
@@ -140,6 +139,18 @@ func (o *Offsets) Sink(ctx context.Context, connector, group string) (SinkOffset
 		}
 	})
 	return all, nil
+}
+
+// EachSink visits the stored progress of all sinks. Each sink reports its own damaged rows.
+func (o *Offsets) EachSink(visit func(connector string, p connect.Partition, progress Progress)) {
+	for key, value := range o.table.All() {
+		var place progressKey
+		var progress Progress
+		if strings.HasPrefix(key, `{"sink":`) && o.decode(key, []byte(key), &place) == nil &&
+			o.decode(key, value, &progress) == nil {
+			visit(place.Sink, connect.Partition{Topic: place.Topic, Number: place.Partition}, progress)
+		}
+	}
 }
 
 // Partitions returns those that have an offset in either place.

@@ -31,7 +31,7 @@ import (
 func openReceipts(u *run, hasOffsets bool) (*receipts, error) {
 	ctx, cancel := context.WithTimeout(u.ctx, state.TransactionTimeout)
 	defer cancel()
-	s := &receipts{run: u, isHeld: u.isBelow(clusterLevel), logs: map[connect.Partition]describedLog{}}
+	s := &receipts{run: u, isHeld: !u.task.HasLevel(clusterLevel), logs: map[connect.Partition]describedLog{}}
 	stored, err := u.env.Offsets.Receipts(u.id.Connector)
 	if err != nil || len(stored) == 0 {
 		return s, err

@@ -25,8 +25,9 @@ func (u *run) settleEdition(ctx context.Context) error {
 	edition := u.env.Catalog.EditionOf(settings, origin)
 	kept := u.env.Catalog.DescribeEdition(plan.WithEdition(settings, edition))
 	if kept != u.env.Catalog.DescribeEdition(plan.WithEdition(settings, u.edition)) {
-		return errReopen
+		return errReplan
 	}
+	u.ordersUnasked = plan.OrdersKeysUnasked(plan.WithEdition(settings, edition))
 	u.report.setDetail("edition", kept)
 	if kept != "" && !u.hasOpened && u.id.Task == 0 {
 		u.log.Info("a connector has an earlier edition", "edition", kept)

@@ -38,7 +38,6 @@ func (u *run) beginAtEnds(ctx context.Context) error {
 			return err
 		}
 		progress := state.NewProgress(topics[p.Topic].ID, end)
-		progress.MayOrder = !u.isBelow(orderLevel)
 		ends.Offsets[p] = progress
 		records = append(records, u.env.Offsets.ProgressRecord(u.id.Connector, p, &progress))
 	}

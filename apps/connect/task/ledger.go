@@ -18,11 +18,11 @@ type ledger struct {
 	*run
 	// cluster is stored with each progress.
 	cluster string
-	// mayOrder has the topics that may leave several tasks for one.
-	mayOrder map[string]bool
-	topics   layout
-	leaders  leaderCache
-	places   map[connect.Partition]*place
+	// replacesRows is set once the sink has asked for the order of keys.
+	replacesRows bool
+	topics       layout
+	leaders      leaderCache
+	places       map[connect.Partition]*place
 	// letters are written by the next commit, and skipped counts the bad records since the last.
 	letters []*kgo.Record
 	skipped int
@@ -62,8 +62,7 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 		return nil, err
 	}
 	l := &ledger{run: u, topics: topics, spans: sinkSpans{}, places: map[connect.Partition]*place{}}
-	l.mayOrder = topicsToOrder(topics, offsets)
-	if !l.isBelow(clusterLevel) {
+	if l.task.HasLevel(clusterLevel) {
 		l.cluster = u.clusterID
 	}
 	own := slices.DeleteFunc(offsets.Partitions(), u.isForeign)
@@ -127,8 +126,7 @@ func (l *ledger) addPlace(p connect.Partition, log state.Log, v state.Verdict) e
 	}
 	at.isStored = at.isStored && at.progress.Cluster == l.cluster
 	at.progress.Cluster = l.cluster
-	at.progress.MayOrder = at.progress.MayOrder || (v.Reason != state.Stored && !l.isBelow(orderLevel))
-	if l.isBelow(undeleteLevel) {
+	if !l.task.HasLevel(undeleteLevel) {
 		at.progress.Earlier = nil
 	}
 	l.places[p] = at
@@ -148,16 +146,26 @@ func (l *ledger) checkpoints() connect.Checkpoints {
 	return all
 }
 
+// otherSinks is the function OtherSinks of the sink's task.
+func (l *ledger) otherSinks() map[string]connect.Checkpoints {
+	all := map[string]connect.Checkpoints{}
+	l.env.Offsets.EachSink(func(name string, p connect.Partition, other state.Progress) {
+		if name == l.id.Connector || l.places[p] == nil || other.TopicID != l.topics[p.Topic].ID {
+			return
+		}
+		if all[name] == nil {
+			all[name] = connect.Checkpoints{}
+		}
+		all[name][p] = connect.Checkpoint{Next: other.Next, State: string(other.State), Lineage: other.Lineage}
+	})
+	return all
+}
+
 // seek returns where reading begins, after the sink has lowered the checkpoints that it wants.
 func (l *ledger) seek(wanted connect.Checkpoints) (map[string]map[int32]kgo.Offset, error) {
 	for p, at := range l.places {
-		from := at.read
 		if c, ok := wanted[p]; ok {
 			at.read = max(min(at.read, c.Next), 0)
-		}
-		if at.read < from { // the topic may have grown since those records
-			l.mayOrder[p.Topic] = true
-			at.progress.MayOrder = !l.isBelow(orderLevel)
 		}
 	}
 	if err := l.checkEnds(l.work); err != nil {

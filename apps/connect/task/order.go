@@ -14,25 +14,18 @@ import (
 // The task that finds it stores a generation with state.OrderWanted, and all tasks start again.
 // Task 0 fences the others, as for new settings, and stores state.OrderKept.
 
-// orderLevel is the feature level from which generations and offsets name the order of keys.
-const orderLevel = 6
-
 // orderKeys is the function OrderKeys of the sink's task.
 func (l *ledger) orderKeys(ctx context.Context, topic string) (isKept bool, err error) {
-	hasOneTask := l.connector.Tasks == 1
+	l.replacesRows = true
 	switch {
 	case l.isOrdered || l.topics[topic].Partitions < 2:
 		return true, nil
-	case l.plan.Config.Text(plan.KeyOrderSetting) == "false", !hasOneTask && !l.mayOrder[topic]:
+	case l.plan.Config.Text(plan.KeyOrderSetting) == "false":
 		return false, nil
-	case !hasOneTask && l.isBelow(orderLevel):
-		delete(l.mayOrder, topic) // one report is enough
-		l.report.setDetail("key order", "several tasks do not keep it below feature level 6: if "+topic+
-			" has got more partitions, set key.order=true")
+	case !l.ordersUnasked:
+		l.report.setDetail("key order", "the connector's edition does not keep it across partitions: set "+
+			"key.order=true before a topic gets more partitions, or is read again after it has")
 		return false, nil
-	case l.isBelow(orderLevel):
-		l.wantsOrder = true
-		return false, errReopen
 	}
 	wanted := l.env.Offsets.GenerationRecord(l.id.Connector, state.NewGeneration(l.connector, state.OrderWanted))
 	if err := l.producer.Write(ctx, state.GroupOffsets{}, wanted); err != nil {
@@ -41,24 +34,11 @@ func (l *ledger) orderKeys(ctx context.Context, topic string) (isKept bool, err 
 	return false, errReopen
 }
 
-// topicsToOrder leaves out the topics that a connector of an earlier release has divided among its
-// tasks, since one task may be too slow. That ends when they grow, or are read again.
-func topicsToOrder(topics layout, offsets state.SinkOffsets) map[string]bool {
-	all := map[string]bool{}
-	for _, p := range topics.partitions() {
-		v := offsets.Decide(p, state.Log{Topic: topics[p.Topic].ID})
-		if v.Reason != state.Stored || v.Progress.MayOrder {
-			all[p.Topic] = true
-		}
-	}
-	return all
-}
-
 // nextGeneration returns the generation that this run needs, given the stored one.
 func (u *run) nextGeneration(last state.Generation) state.Generation {
 	isSet := plan.IsSink(u.plan.Connector) && u.plan.Config.Text(plan.KeyOrderSetting) == "true"
 	kept := state.NewGeneration(u.connector, state.OrderKept)
-	if isSet || u.wantsOrder || last.Version == kept.Version {
+	if isSet || last.Version == kept.Version {
 		return kept
 	}
 	return state.NewGeneration(u.connector, "")

@@ -37,8 +37,10 @@ type run struct {
 
 	producer  *state.Producer
 	clusterID string
-	// level is the cluster's feature level, or 0 for Kafka.
-	level int16
+	// task describes the run to the connector, once earlier runs are fenced.
+	task connect.Task
+	// ordersUnasked is set if the edition lets a sink get the order of keys without key.order.
+	ordersUnasked bool
 	// isOrdered is set if each topic of a sink falls to one task, which merges its partitions.
 	isOrdered bool
 
@@ -67,11 +69,11 @@ func (u *run) close() bool {
 	return u.hasWorked
 }
 
-// task returns what the connector learns about the run.
-func (u *run) task() connect.Task {
+// newTask returns what the connector learns about the run.
+func (u *run) newTask(featureLevel int16) connect.Task {
 	t := u.plan.Task(u.env.Cluster.Group, u.id.Task)
 	t.Cluster = u.clusterID
-	t.FeatureLevel = int(u.level)
+	t.FeatureLevel = int(featureLevel)
 	t.Log = u.log
 	t.FindPositions = u.env.Offsets.FindPositions
 	t.Report = func(name, value string) { u.report.setDetail(name, u.plan.Redact(value)) }
@@ -124,12 +126,13 @@ func (u *run) fence(options ...kgo.Opt) error {
 	if err != nil {
 		return err
 	}
-	u.level, err = anynode.Hedge(ctx, func(ctx context.Context) (int16, error) {
+	featureLevel, err := anynode.Hedge(ctx, func(ctx context.Context) (int16, error) {
 		return level.Of(ctx, u.env.Cluster.Kafka)
 	})
 	if err != nil {
 		return err
 	}
+	u.task = u.newTask(featureLevel)
 	newest, exists, err := u.env.Newest(ctx, u.id.Connector)
 	if err != nil {
 		return err

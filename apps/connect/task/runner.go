@@ -22,6 +22,9 @@ var restartBackoff = delay.Backoff{Min: 250 * time.Millisecond, Max: 10 * time.S
 // errReopen ends a run that has not failed, such as that of a sink whose topics have changed.
 var errReopen = errors.New("the task is opened again")
 
+// errReplan ends a run that was planned before its edition was known.
+var errReplan = errors.New("the task is planned again")
+
 // errUnfinished is for a task that was stopped, and could not write or commit what it had.
 var errUnfinished = errors.New("its last records are not committed")
 
@@ -39,8 +42,6 @@ type runner struct {
 	gone map[connect.Partition]state.Progress
 	// rejected is the record for which its last run has failed.
 	rejected rejection
-	// wantsOrder is set if the only task of a sink needs the order of keys, and may not store that.
-	wantsOrder bool
 	// hasDisorder is set once records of a key were found out of order.
 	hasDisorder bool
 	// confirmations counts the commits that a sink has asked for, as before each table that it writes.
@@ -129,6 +130,8 @@ func (r *runner) keepRunning() {
 		switch {
 		case err == nil:
 			return
+		case errors.Is(err, errReplan):
+			continue
 		case errors.Is(err, errReopen):
 			delay.For(r.ctx, restartBackoff.Min)
 			continue

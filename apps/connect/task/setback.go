@@ -3,16 +3,12 @@ package task
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe-broker/troupe/apps/connect/state"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/mirrors"
-	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -25,8 +21,6 @@ const (
 	clusterLevel = 5
 	// undeleteLevel is the feature level from which it stores its places in earlier topics.
 	undeleteLevel = 6
-	// commandBytesMax lets a command fit into a task's error. The next error has the rest.
-	commandBytesMax = 3000
 )
 
 // setbacks has the ends of the copies and the backups that have replaced a sink's logs.
@@ -62,9 +56,6 @@ func (l *ledger) findSetbacks(partitions []connect.Partition, offsets state.Sink
 func (s setbacks) hasMoved(stored state.Progress) bool {
 	return stored.Cluster != "" && stored.Cluster != s.cluster
 }
-
-// isBelow reports whether the cluster had a lower feature level when the task was opened.
-func (u *run) isBelow(wanted int16) bool { return u.level > 0 && u.level < wanted }
 
 // loadCopyEnds returns none if the brokers have no mirrors, or the user may not see them. A sink
 // that needs an end then fails, and names a command.
@@ -176,14 +167,13 @@ func (l *ledger) hasSetback() bool {
 
 // seekCommand returns the command that moves each failed partition to the start of its gap.
 func (l *ledger) seekCommand() string {
-	command := "troupe group seek " + text.Quote(l.plan.Group)
-	for _, p := range slices.SortedFunc(maps.Keys(l.places), state.ComparePartitions) {
-		at := l.places[p]
+	starts := map[connect.Partition]int64{}
+	for p, at := range l.places {
 		gap := at.progress.Gap
 		wentBack := gap.Cause == causeWentBack && at.read > at.end
-		if (wentBack || gap.Cause == causeAhead) && len(command) < commandBytesMax {
-			command += fmt.Sprintf(" %s:%d=%d", p.Topic, p.Number, gap.From)
+		if wentBack || gap.Cause == causeAhead {
+			starts[p] = gap.From
 		}
 	}
-	return command
+	return state.SeekCommand(l.plan.Group, starts, 1)
 }

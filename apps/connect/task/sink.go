@@ -39,10 +39,11 @@ const (
 // partitions follow from its number, and its transactional ID fences its commits.
 type sinkRun struct {
 	*ledger
-	sink     connect.Sink
-	consumer *kgo.Client
-	poller   polling.Poller
-	merges   merges
+	sink      connect.Sink
+	consumer  *kgo.Client
+	poller    polling.Poller
+	merges    merges
+	placement placement
 	// ending is the error of a bad or damaged record. It fails the task once the records before it are
 	// committed, so that an operator can step over that record alone.
 	ending error
@@ -77,10 +78,12 @@ func runSink(u *run) (err error) {
 	if err := s.load(u); err != nil {
 		return err
 	}
-	t := &connect.SinkTask{Task: u.task(), Checkpoints: s.checkpoints(), Partitions: map[string]int32{}, Commit: s.confirm,
-		Verify: s.verify, Reject: s.reject, Publish: s.publish, PrepareTopic: s.prepareTopic, MissDelete: s.missDelete}
+	t := &connect.SinkTask{Task: u.task, Checkpoints: s.checkpoints(), Partitions: map[string]int32{},
+		Commit: s.confirm, Verify: s.verify, Reject: s.reject, Publish: s.publish, PrepareTopic: s.prepareTopic,
+		MissDelete: s.missDelete}
 	t.Rewind = s.rewind
 	t.OrderKeys = s.orderKeys
+	t.OtherSinks = s.otherSinks
 	t.OffsetsGroup = u.plan.Group
 	t.ReadBacklog = u.readBacklog
 	t.MayBeAhead = s.hasSetback()
@@ -176,8 +179,8 @@ func (s *sinkRun) watchLayout(ctx context.Context, stop context.CancelCauseFunc)
 		if now, err := loadLayout(ctx, s.env.Cluster, s.plan); err == nil && !maps.Equal(now, s.topics) {
 			stop(errReopen)
 		}
-		if s.isBelow(orderLevel) {
-			if now, _ := level.Of(ctx, s.env.Cluster.Kafka); now > s.level {
+		if !s.task.HasLevel(level.Release050 + 1) {
+			if now, _ := level.Of(ctx, s.env.Cluster.Kafka); int(now) > s.task.FeatureLevel {
 				stop(errReopen)
 			}
 		}
@@ -304,7 +307,7 @@ func (s *sinkRun) decodeFetched(p connect.Partition, at *place, in *kgo.Record) 
 }
 
 func (s *sinkRun) decodeRecord(in *kgo.Record, checksum uint32, at *place) error {
-	if in.Attrs.IsControl() || isSyncMarker(in) && !tablesync.IsOn(s.plan.Config) {
+	if in.Attrs.IsControl() || (isSyncMarker(in) && !tablesync.IsOn(s.plan.Config)) {
 		return nil
 	}
 	if s.tracer != nil {
@@ -316,6 +319,7 @@ func (s *sinkRun) decodeRecord(in *kgo.Record, checksum uint32, at *place) error
 	r.Checksum = checksum
 	r.ReplacesDelete = in.Value == nil && in.Offset > at.read && cdc.IsCaptured(r.Headers)
 	if keep {
+		s.checkPlacement(in, r, at)
 		err := s.checkValues(r, at)
 		if err != nil {
 			s.records = s.records[:len(s.records)-1]
@@ -356,6 +360,10 @@ func (s *sinkRun) flush() error {
 	}
 	if s.unflushed > 0 && s.hasAdvanced && s.ending == nil {
 		s.worked()
+	}
+	s.reportPlacement()
+	if count := s.plan.CutTimes(); count > 0 {
+		s.report.setDetail("cut times", fmt.Sprint(count, ": the converter has dropped digits of their seconds"))
 	}
 	s.report.count(s.unflushed, 0)
 	s.report.setRead(s.checkpoints())

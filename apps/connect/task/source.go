@@ -58,7 +58,7 @@ func runSource(u *run) error {
 	}
 	policies := &cleanupPolicies{limits: &u.limits, plan: u.plan}
 	isOpening := context.AfterFunc(u.ctx, u.endWork) // nothing is to be committed yet
-	s.source, err = u.plan.Connector.OpenSource(u.work, &connect.SourceTask{Task: u.task(), Offsets: offsets,
+	s.source, err = u.plan.Connector.OpenSource(u.work, &connect.SourceTask{Task: u.task, Offsets: offsets,
 		IsCompacted: policies.isCompacted, ReadTopic: u.readTopic})
 	isOpening()
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -42,6 +43,8 @@ type backlog struct {
 	read int64
 	// retention is the topic's delete.retention.ms.
 	retention time.Duration
+	// isCompacted is false if the user may not see the topic's settings.
+	isCompacted bool
 }
 
 // begin sets caughtUp for a sink that reads from an offset.
@@ -71,9 +74,12 @@ func (s *sinkRun) loadRetentions() {
 	ctx, cancel := context.WithTimeout(s.work, inspectTimeout)
 	defer cancel()
 	described, _ := s.env.Cluster.Admin.DescribeTopicConfigs(ctx, slices.Collect(maps.Keys(s.topics))...)
-	retentions := map[string]time.Duration{}
+	retentions, compacted := map[string]time.Duration{}, map[string]bool{}
 	for _, topic := range described {
 		for _, setting := range topic.Configs {
+			if setting.Key == "cleanup.policy" {
+				compacted[topic.Name] = strings.Contains(setting.MaybeValue(), "compact")
+			}
 			if n, err := strconv.ParseInt(setting.MaybeValue(), 10, 64); setting.Key == "delete.retention.ms" && err == nil {
 				retentions[topic.Name] = time.Duration(min(n, 1<<42)) * time.Millisecond
 			}
@@ -82,6 +88,7 @@ func (s *sinkRun) loadRetentions() {
 	for p, at := range s.places {
 		if retention, isKnown := retentions[p.Topic]; isKnown {
 			at.backlog.retention = retention
+			at.backlog.isCompacted = compacted[p.Topic]
 		}
 	}
 }

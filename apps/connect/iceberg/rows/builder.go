@@ -144,6 +144,8 @@ func (b *Builder) set(parent *column, values []any, position int, f *Field) (err
 		values[position] = Unchanged{}
 	case f.Exact != nil && b.TakesExact(f):
 		values[position], err = b.value(&parent.parts[position], exactNumber(f))
+	case f.IsFromMySQL:
+		values[position], err = b.value(&parent.parts[position], typedBoolean(&parent.parts[position], f.Data))
 	default:
 		values[position], err = b.value(&parent.parts[position], f.Data)
 	}

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe-broker/troupe/apps/connect/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -47,25 +48,16 @@ func compareDigits(text string, f float64, bits int, mayBePrinted bool) error {
 	if string(strconv.AppendFloat(buffer[:0], f, 'f', -1, bits)) == text { // the usual case
 		return nil
 	}
-	digits := significantDigits(text)
+	digits, _ := cdc.SplitNumber(buffer[:0], []byte(text))
 	_, places, _ := strings.Cut(text, ".")
 	switch {
-	case digits == significantDigits(strconv.FormatFloat(f, 'e', -1, bits)):
+	case cdc.PrintsAs(f, bits, digits, mayBePrinted):
 		return nil
 	case !mayBePrinted || f == 0:
-	case digits == significantDigits(strconv.FormatFloat(f, 'e', len(digits)-1, 64)):
-		return nil
 	case bits == 64 && len(digits) <= printedDigits && len(places) > amountPlaces:
 		return errLastDigit
 	}
 	return errDigits
-}
-
-func significantDigits(number string) string {
-	if end := strings.IndexAny(number, "eE"); end >= 0 {
-		number = number[:end]
-	}
-	return strings.Replace(strings.Trim(number, "+-0."), ".", "", 1)
 }
 
 // isLargeInteger reports whether a value is past the range in which a double has every integer.

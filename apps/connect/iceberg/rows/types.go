@@ -20,6 +20,8 @@ type Field struct {
 	IsUnchanged bool
 	// Exact, unless it is nil, is the source's own text of the value.
 	Exact []byte
+	// IsFromMySQL is set for a value without a schema that was captured from MySQL.
+	IsFromMySQL bool
 }
 
 // Rules are the choices of a sink for a table.
@@ -31,6 +33,8 @@ type Rules struct {
 	UsesDefaults bool
 	// KeepsPhysicalTypes gives Debezium's logical types the columns of their numbers and texts.
 	KeepsPhysicalTypes bool
+	// KeepsPhysicalTexts writes those numbers to the string columns, unless IsInferred is set.
+	KeepsPhysicalTexts bool
 	// CoercesValues takes every loss in a conversion, and changes no column to prevent it.
 	CoercesValues bool
 	Evolves       bool

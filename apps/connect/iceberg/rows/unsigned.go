@@ -33,3 +33,15 @@ func exactNumber(f *Field) connect.Data {
 	return connect.Data{Schema: convert.DecimalSchema(0, true),
 		Value: binary.BigEndian.AppendUint64([]byte{0}, uint64(bits))}
 }
+
+// typedBoolean gives MySQL's BOOLEAN its schema if it has changed between number and boolean.
+func typedBoolean(c *column, d connect.Data) connect.Data {
+	switch {
+	case d.Schema != nil:
+	case hasKind(d.Value, spec.Boolean) && isNumber(c.Type.Kind):
+		d.Schema = &connect.Schema{Type: connect.TypeBoolean}
+	case hasKind(d.Value, spec.Long) && c.Type.Kind == spec.Boolean:
+		d.Schema = &connect.Schema{Type: connect.TypeInt64}
+	}
+	return d
+}

@@ -72,7 +72,8 @@ func (b *Builder) converted(c *column, d connect.Data) (any, error) {
 		return toTimestamp(d, c.unit, t.Kind == spec.TimestampTZ)
 	case spec.String:
 		// The earlier rows of a key are found only by the form that they were written in.
-		if b.rules.KeepsPhysicalTypes || (c.isKey && !b.rules.IsInferred) {
+		keepsForm := c.isKey || (b.rules.KeepsPhysicalTexts && !c.isChosen)
+		if b.rules.KeepsPhysicalTypes || (keepsForm && !b.rules.IsInferred) {
 			return physicalText(d)
 		}
 		return toText(d)

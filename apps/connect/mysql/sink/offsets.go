@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/dbsink"
+	"github.com/troupe-broker/troupe/apps/connect/mysql"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -16,6 +18,7 @@ const (
 		"topic varchar(255) COLLATE ascii_bin, `partition` int, lineage varchar(1024) COLLATE utf8mb4_bin NOT NULL, " +
 		"next_offset bigint NOT NULL, owner varchar(64) NOT NULL, last_record varchar(64), " +
 		"PRIMARY KEY (worker_group, connector, topic, `partition`)"
+	foundColumns = "topic, `partition`, lineage, next_offset, last_record"
 	offsetRights = "SELECT, INSERT, UPDATE, DELETE"
 	// offsetsMax is the number of partitions in a statement.
 	offsetsMax = 200
@@ -157,15 +160,72 @@ func (o *offsetTable) Update(ctx context.Context, rows []dbsink.OffsetRow) (coun
 func (o *offsetTable) read(ctx context.Context, rows []dbsink.OffsetRow, condition func(dbsink.OffsetRow) string,
 	end string) (all []dbsink.OffsetRow, err error) {
 	for some := range slices.Chunk(rows, offsetsMax) {
-		found, err := o.db.query(ctx, "SELECT topic, `partition`, lineage, next_offset, last_record FROM "+o.table+
+		found, err := o.db.query(ctx, "SELECT "+foundColumns+" FROM "+o.table+
 			" FORCE INDEX (PRIMARY)"+o.where(o.group, condition, some...)+end)
 		if err != nil {
 			return nil, err
 		}
 		for _, row := range found {
-			all = append(all, dbsink.OffsetRow{Topic: row.Text(0), Number: int32(row.Int(1)), Lineage: row.Text(2),
-				Stored: row.Int(3), Last: row.Text(4)})
+			all = append(all, offsetRow(row))
 		}
 	}
 	return all, nil
+}
+
+func offsetRow(row mysql.Row) dbsink.OffsetRow {
+	return dbsink.OffsetRow{Topic: row.Text(0), Number: int32(row.Int(1)), Lineage: row.Text(2), Stored: row.Int(3),
+		Last: row.Text(4)}
+}
+
+func (o *offsetTable) ofOthers() string {
+	return " WHERE worker_group = " + o.group + " AND connector <> " + o.connector
+}
+
+func (o *offsetTable) Others(ctx context.Context) (all []dbsink.NamedRow, err error) {
+	rows, err := o.db.query(ctx, "SELECT "+foundColumns+", connector FROM "+o.table+o.ofOthers())
+	for _, row := range rows {
+		all = append(all, dbsink.NamedRow{Connector: row.Text(5), OffsetRow: offsetRow(row)})
+	}
+	return all, err
+}
+
+func (o *offsetTable) ReplaceInOthers(ctx context.Context, old, replacement string) error {
+	const format = "UPDATE %s SET last_record = replace(last_record, %s, %s)%s AND instr(last_record, %[2]s) > 0"
+	return o.db.run(ctx, fmt.Sprintf(format, o.table, literal(old), literal(replacement), o.ofOthers()))
+}
+
+func (o *offsetTable) IsEmpty(ctx context.Context, t *dbsink.Table) (bool, error) {
+	rows, err := o.db.query(ctx, "SELECT 1 FROM "+t.SQL+" LIMIT 1")
+	if mysql.IsDenied(err) {
+		return false, nil
+	}
+	return len(rows) == 0, err
+}
+
+var autoIncrement = regexp.MustCompile(` AUTO_INCREMENT=\d+`)
+
+// Identify takes the time of creation, since InnoDB's IDs need the PROCESS right. ALTER TABLE can
+// change that time too, so the definition belongs to the basis, and the time is read twice.
+func (o *offsetTable) Identify(ctx context.Context, t *dbsink.Table) (dbsink.Identity, error) {
+	created := func(name dbsink.TableName) string {
+		return "(SELECT create_time FROM information_schema.tables WHERE table_type <> 'VIEW' AND table_schema = " +
+			literal(name.Schema) + " AND table_name = " + literal(name.Table) + ")"
+	}
+	var found []mysql.Row
+	for _, sql := range []string{"SELECT " + created(t.Name), "SHOW CREATE TABLE " + t.SQL,
+		"SELECT " + created(t.Name) + ", " + created(o.db.qualify(o.db.options.OffsetsTable))} {
+		row, err := o.db.queryRow(ctx, sql)
+		if err != nil && !mysql.IsDenied(err) {
+			return dbsink.Identity{}, err
+		}
+		if row.Text(0) == "" {
+			return dbsink.Identity{}, nil
+		}
+		found = append(found, row)
+	}
+	before, definition, after := found[0], autoIncrement.ReplaceAllString(found[1].Text(1), ""), found[2]
+	if before.Text(0) != after.Text(0) {
+		return dbsink.Identity{}, nil
+	}
+	return dbsink.Identity{Instance: after.Text(0), Basis: after.Text(1) + definition}, nil
 }

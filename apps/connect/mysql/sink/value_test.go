@@ -142,7 +142,7 @@ func testJavaValues(f *fixture) {
 	f.want("SELECT * FROM t", "1|ab|7|3|2024-03-25|1970-01-01 09:00:01", "2|ab|7|3|2024-03-25|1970-01-01 09:00:01")
 	f.expect(k.try(flattened(connect.String("01"), connect.String("abc")), flattened(connect.String("x"))),
 		"rejected 2")
-	f.open("t").write(plain(`{"c0":0}`)...)
+	f.open("t", "rename.check=false").write(plain(`{"c0":0}`)...)
 	f.want("SELECT min(c0) FROM t", "0")
 }
 

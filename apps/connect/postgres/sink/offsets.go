@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/troupe-broker/troupe/apps/connect/dbsink"
+	"github.com/troupe-broker/troupe/apps/connect/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -146,12 +147,15 @@ func (o *offsetTable) read(ctx context.Context, rows []dbsink.OffsetRow, sql str
 	var found []dbsink.OffsetRow
 	texts, err := o.run(ctx, rows, sql)
 	for _, row := range texts {
-		number, _ := strconv.ParseInt(row[1], 10, 32)
-		stored, _ := strconv.ParseInt(row[3], 10, 64)
-		found = append(found,
-			dbsink.OffsetRow{Topic: row[0], Number: int32(number), Lineage: row[2], Stored: stored, Last: row[4]})
+		found = append(found, offsetRow(row))
 	}
 	return found, err
+}
+
+func offsetRow(row []string) dbsink.OffsetRow {
+	number, _ := strconv.ParseInt(row[1], 10, 32)
+	stored, _ := strconv.ParseInt(row[3], 10, 64)
+	return dbsink.OffsetRow{Topic: row[0], Number: int32(number), Lineage: row[2], Stored: stored, Last: row[4]}
 }
 
 // run runs a statement with the group, the connector, the [offsetRows] and the owner.
@@ -161,4 +165,40 @@ func (o *offsetTable) run(ctx context.Context, rows []dbsink.OffsetRow, sql stri
 		return nil, err
 	}
 	return o.db.query(ctx, sql, o.owner.Group, o.owner.Connector, string(encoded), o.owner.ID)
+}
+
+const ofOthers = " WHERE worker_group = $1 AND connector <> $2"
+
+func (o *offsetTable) Others(ctx context.Context) (all []dbsink.NamedRow, err error) {
+	rows, err := o.db.query(ctx, "SELECT "+foundColumns+", connector FROM "+o.table+ofOthers,
+		o.owner.Group, o.owner.Connector)
+	for _, row := range rows {
+		all = append(all, dbsink.NamedRow{Connector: row[5], OffsetRow: offsetRow(row)})
+	}
+	return all, err
+}
+
+func (o *offsetTable) ReplaceInOthers(ctx context.Context, old, replacement string) error {
+	_, err := o.db.query(ctx, "UPDATE "+o.table+" SET last_record = replace(last_record, $3, $4)"+ofOthers+
+		" AND strpos(last_record, $3) > 0", o.owner.Group, o.owner.Connector, old, replacement)
+	return err
+}
+
+func (o *offsetTable) IsEmpty(ctx context.Context, t *dbsink.Table) (bool, error) {
+	const insufficientPrivilege = "42501"
+	rows, err := o.db.query(ctx, "SELECT 1 FROM "+t.SQL+" LIMIT 1")
+	if postgres.SQLState(err) == insufficientPrivilege {
+		return false, nil
+	}
+	return len(rows) == 0, err
+}
+
+// Identify takes the OID, which outlasts any change of a table.
+func (o *offsetTable) Identify(ctx context.Context, t *dbsink.Table) (dbsink.Identity, error) {
+	rows, err := o.db.query(ctx, "SELECT oid, to_regclass($2)::oid FROM pg_class "+
+		"WHERE oid = to_regclass($1) AND relkind IN ('r', 'p')", t.SQL, o.table)
+	if len(rows) == 0 {
+		return dbsink.Identity{}, err
+	}
+	return dbsink.Identity{Instance: rows[0][0], Basis: rows[0][1]}, err
 }

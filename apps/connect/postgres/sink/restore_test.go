@@ -84,7 +84,7 @@ func testOlderOffsets(f *fixture) {
 		lineage text NOT NULL, next_offset bigint NOT NULL, owner text NOT NULL, PRIMARY KEY (worker_group, connector, topic, partition));
 		INSERT INTO troupe_connect_offsets VALUES ('group', 't', 't', 0, 'first', 2, 'earlier')`)
 	f.open("t").write(numbered(0, 3)...)
-	f.want("SELECT n, last_record FROM t, troupe_connect_offsets", "2|3:0")
+	f.want("SELECT n, split_part(last_record, ' ', 1) FROM t, troupe_connect_offsets", "2|3:0")
 }
 
 // testSeveralClusters has sinks of one name, in two clusters and in one that is restored from the
