@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/tests/broker"
 )
 
-// Python returns the path of an interpreter that has pyarrow and kafka-connect-py.
+// Python returns the path of an interpreter that has pyarrow, Django and kafka-connect-py.
 func Python(t *testing.T) string {
 	t.Helper()
 	return installed(t, "troupe-suites/connect-python/venv/bin/python")
