@@ -1,0 +1,100 @@
+//go:build integration
+
+package sync
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
+)
+
+var speedRows = flag.Int("rows", 0, "the rows of the measurements; without it they are skipped")
+
+const (
+	createOrders = "CREATE TABLE orders (id bigint PRIMARY KEY, customer int, total numeric(12,2), note text, " +
+		"placed timestamptz)"
+	fillOrders = "INSERT INTO orders SELECT i, i %% 977, i / 7.0, md5(i::text), now() - i * interval '1 s' " +
+		"FROM generate_series(%d, %d) i"
+)
+
+func startMeasuring(t *testing.T) (sources, targets server) {
+	if *speedRows == 0 {
+		t.Skip("a measurement: run it with -rows 1000000")
+	}
+	return startServer(t, "postgres"), startServer(t, "postgres")
+}
+
+func usage(c *exec.Cmd, took time.Duration) string {
+	s := c.ProcessState
+	return fmt.Sprintf("%.1f s, CPU %.1f s, %d MiB", took.Seconds(), (s.UserTime() + s.SystemTime()).Seconds(),
+		s.SysUsage().(*syscall.Rusage).Maxrss>>10)
+}
+
+func measure(t *testing.T, c *exec.Cmd) string {
+	began := time.Now()
+	if output, err := c.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, output)
+	}
+	return usage(c, time.Since(began))
+}
+
+func awaitOrder(t *testing.T, d *database, id int) {
+	wait.Until(t, 10*patience, "the last row", func() bool {
+		r, _ := d.query(fmt.Sprint("SELECT FROM orders WHERE id = ", id)) // the table is missing at first
+		return len(r.rows) > 0
+	})
+}
+
+// TestSpeedOfTheFirstCopy measures the commands sync and diff beside PostgreSQL's own clients.
+func TestSpeedOfTheFirstCopy(t *testing.T) {
+	sources, targets := startMeasuring(t)
+	for _, rows := range []int{*speedRows / 10, *speedRows} {
+		source, target, dumped := sources(t), targets(t), targets(t)
+		source.run(t, createOrders+";"+fmt.Sprintf(fillOrders, 1, rows)+"; VACUUM ANALYZE orders")
+		shell := func(script string) *exec.Cmd { return exec.Command("sh", "-c", script, source.url, dumped.url) }
+		t.Log(rows, "rows, pg_dump:", measure(t, shell(`pg_dump "$0" | psql -Xq "$1"`)))
+
+		r := newRunner(t, "")
+		r.args = []string{"table", "sync", source.url, target.url, "--dir", t.TempDir()}
+		began := time.Now()
+		r.start()
+		awaitOrder(t, target, rows)
+		took, process := time.Since(began), r.running
+		must(t, r.signal(os.Interrupt))
+		t.Log("sync:", usage(process, took))
+		t.Log("psql:", measure(t, shell(`for u in "$0" "$1"; do psql -XAt -c 'TABLE orders' "$u" >/dev/null; done`)))
+		t.Log("diff:", measure(t, broker.Command(t, "table", "diff", source.url, target.url)))
+	}
+}
+
+// TestSpeedOfFollowing measures both connectors in one process, with and without table.sync.
+func TestSpeedOfFollowing(t *testing.T) {
+	sources, targets := startMeasuring(t)
+	for _, setting := range strings.Fields(strings.Repeat("table.sync=false table.sync=true ", 2)) {
+		source, target, rows := sources(t), targets(t), *speedRows/10
+		source.run(t, createOrders+";"+fmt.Sprintf(fillOrders, 0, 0))
+		r := newRunner(t, embed.Start(t).Addrs()[0], sourceSettings(source, setting),
+			sinkSettings(target, setting, "auto.create=true"))
+		r.start()
+		awaitOrder(t, target, 0)
+		began, process := time.Now(), r.running
+		for first := 1; first <= rows; first += 100 {
+			source.run(t, fmt.Sprintf(fillOrders+"; UPDATE orders SET total = 0 WHERE id BETWEEN %[1]d AND %[2]d",
+				first, first+99))
+		}
+		source.run(t, fmt.Sprintf(fillOrders, -1, -1))
+		awaitOrder(t, target, -1)
+		must(t, r.signal(os.Interrupt))
+		t.Log(setting, usage(process, time.Since(began)))
+		must(t, compareAll(t, source, target))
+	}
+}
