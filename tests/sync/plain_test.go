@@ -94,6 +94,7 @@ func awaitClock(t *testing.T, c *connecttest.Cluster, source *database, targets 
 // classify returns an error for a difference about which no status warns.
 func classify(t *testing.T, c *connecttest.Cluster, source, target *database) (outcome string, err error) {
 	if isStopped(c, target) {
+		t.Logf("%.300s", c.Status("source").Tasks[0].Error+c.Status(target.product).Tasks[0].Error)
 		return "stopped", nil
 	}
 	var warnings string

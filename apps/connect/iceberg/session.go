@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/catalog"
@@ -36,8 +34,7 @@ func newSession(t *connect.SinkTask) (*session, error) {
 		return nil, err
 	}
 	o.isHeld = !t.HasLevel(level.Release050 + 1)
-	sum := sha256.Sum256([]byte(t.Group + "@" + t.Cluster))
-	s := &session{task: t, options: o, places: places{}, workers: fmt.Sprintf("%x", sum[:4]), run: rand.Text()[:10],
+	s := &session{task: t, options: o, places: places{}, workers: workersOf(t), run: rand.Text()[:10],
 		status: status{task: t}, names: map[string]string{}}
 	if o.behavior.dropsUnknownFields && !o.evolves {
 		o.rules.Drop = s.status.noteDropped
