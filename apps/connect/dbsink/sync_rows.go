@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
+	"github.com/troupe-broker/troupe/apps/connect/convert"
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -100,8 +101,27 @@ func (w *syncRows) adapt(r *Row) {
 		case isBytes && name == cdc.BitsName && IsBitText(w.stated.Column(f.Name)):
 			f.Exact = bitText(bytes, f.Schema)
 			f.Value = nil
+		case f.Schema != nil && f.Schema.Type == connect.TypeArray:
+			f.Data = spellTimes(f.Data)
 		}
 	}
+}
+
+// spellTimes gives an array of dates or times their texts. A JSON column would get bare numbers.
+func spellTimes(array connect.Data) connect.Data {
+	items, _ := array.Value.([]any)
+	name := LogicalName(array.Schema.Items)
+	if len(items) == 0 || !slices.Contains([]string{"date", "time", "timestamp"}, LogicalType(name)) {
+		return array
+	}
+	items = slices.Clone(items)
+	for i, item := range items {
+		if n, isNumber := convert.Int64(item); isNumber {
+			items[i] = string(AppendTime(nil, name, n))
+		}
+	}
+	texts := &connect.Schema{Type: connect.TypeString, Optional: true}
+	return connect.Data{Schema: &connect.Schema{Type: connect.TypeArray, Optional: true, Items: texts}, Value: items}
 }
 
 // IsBitText reports whether a column has bits that are no number of up to 64 bits.

@@ -250,7 +250,47 @@ func (e *encoder) checkJSON(text []byte) error {
 			}
 		}
 	}
+	if repeatsName(text) {
+		e.Count("coerced")
+	}
 	return nil
+}
+
+// repeatsName reports whether a JSON object has a name twice. The server keeps only the last value.
+func repeatsName(text []byte) bool {
+	type member struct {
+		object int
+		name   string
+	}
+	var quoted []byte
+	seen, open := map[member]bool{}, make([]int, 1, 8)
+	for i := 0; i < len(text); i++ {
+		switch start := i; text[i] {
+		case '{':
+			open = append(open, i)
+		case '}':
+			open = open[:max(len(open)-1, 1)]
+		case '"':
+			for i++; i < len(text) && text[i] != '"'; i++ {
+				if text[i] == '\\' {
+					i++
+				}
+			}
+			quoted = text[start:min(i+1, len(text))]
+		case ':':
+			m := member{open[len(open)-1], string(bytes.Trim(quoted, `"`))}
+			if strings.Contains(m.name, `\`) {
+				var name string
+				_ = json.Unmarshal(quoted, &name) // the server refuses malformed JSON
+				m.name = name
+			}
+			if seen[m] {
+				return true
+			}
+			seen[m] = true
+		}
+	}
+	return false
 }
 
 // checkJSONNumber only counts a double whose last bits MySQL's parser can change, since most
