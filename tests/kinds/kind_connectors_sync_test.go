@@ -26,7 +26,8 @@ func init() {
 		setUp: func(t *testing.T) { server = servers.StartPostgres(t, "max_replication_slots=200") },
 		build: func(s *site) workload {
 			return &tableSync{server: server, database: fmt.Sprint("shop", databases.Add(1)),
-				connectorWorker: connectorWorker{site: s, name: syncedTopic, ledger: s.newLedger(), sinceLevel: syncLevel}}
+				connectorWorker: connectorWorker{site: s, name: syncedTopic, ledger: s.newLedger(),
+					sinceLevel: syncLevel}}
 		}})
 }
 
@@ -63,7 +64,8 @@ func (s *tableSync) create(ctx context.Context) error {
 
 func (s *tableSync) step(ctx context.Context) error {
 	return s.ledger.record(func(id int) error {
-		if err := s.execute(ctx, "INSERT INTO items VALUES (%d, %[1]d)", id); err != nil || columnAt(id) == columnAt(id+1) {
+		err := s.execute(ctx, "INSERT INTO items VALUES (%d, %[1]d)", id)
+		if err != nil || columnAt(id) == columnAt(id+1) {
 			return err
 		}
 		return s.execute(ctx, "ALTER TABLE items RENAME %s TO %s", columnAt(id), columnAt(id+1))

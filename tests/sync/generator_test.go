@@ -39,7 +39,7 @@ var columnTypes = []columnType{
 var oddValues = map[string]string{"numeric": "'NaN'", "double precision": "'Infinity'", "datetime": "'0000-00-00'",
 	"time": "'-100:00:00'", "timestamp with time zone": "'infinity'", "tinyint": "2"}
 
-// migrations has what Django, Rails, Alembic and Prisma emit, for PostgreSQL and for MySQL. An empty
+// migrations has what Django, Rails, Alembic and Prisma emit, for PostgreSQL and MySQL. An empty
 // second form equals the first. $t and $u are tables, and ~ alters $t. $a and $b are its columns,
 // and $c is one of the type $y. $n is a new name, $v a value of $y, and $w stands for some writes.
 var migrations = [][2]string{
@@ -203,7 +203,8 @@ func (g *generator) insert(into table) {
 		names = append(names, quote(c.name))
 		values = append(values, g.value(c))
 	}
-	g.try(fmt.Sprintf("INSERT INTO %s (%s) VALUES (%s)", into.name, strings.Join(names, ", "), strings.Join(values, ", ")))
+	g.try(fmt.Sprintf("INSERT INTO %s (%s) VALUES (%s)", into.name,
+		strings.Join(names, ", "), strings.Join(values, ", ")))
 }
 
 func (g *generator) write(to table) {
@@ -227,7 +228,7 @@ func (g *generator) migrate() (hasBegun bool) {
 	tables, m, y := listTables(g.t, g.db), pick(g, migrations), pick(g, columnTypes)
 	of, text := pick(g, tables), g.either(m[0], m[1])
 	a, b := pick(g, of.columns), pick(g, of.columns)
-	if a.name == "id" || b.name == "id" || len(tables) == 1 && text == "DROP TABLE $t" {
+	if a.name == "id" || b.name == "id" || (len(tables) == 1 && text == "DROP TABLE $t") {
 		return len(tables) == 1 && len(of.columns) == 1
 	}
 	if strings.Contains(text, "$c") {

@@ -87,7 +87,8 @@ func (s *Sync) Table(schema, table string) *SyncedTable {
 
 // Tables returns all tables in the order of their topics.
 func (s *Sync) Tables() []*SyncedTable {
-	return slices.SortedFunc(maps.Values(s.tables), func(a, b *SyncedTable) int { return cmp.Compare(a.topic, b.topic) })
+	return slices.SortedFunc(maps.Values(s.tables),
+		func(a, b *SyncedTable) int { return cmp.Compare(a.topic, b.topic) })
 }
 
 // Add returns the table of a name. A new or dropped table then waits for its reading. The source
@@ -144,7 +145,7 @@ func (s *Sync) enter(t *SyncedTable, phase tablestatus.Phase, cause string) {
 func (s *Sync) Due() (due []*SyncedTable) {
 	now := time.Now()
 	for _, t := range s.tables {
-		if t.Phase == tablestatus.Reading || t.Phase == tablestatus.Waiting && !now.Before(t.pace.dueAt) {
+		if t.Phase == tablestatus.Reading || (t.Phase == tablestatus.Waiting && !now.Before(t.pace.dueAt)) {
 			due = append(due, t)
 		}
 	}

@@ -29,7 +29,7 @@ func (s *Sync) load() error {
 			continue
 		}
 		encoded, err := json.Marshal(o.Position)
-		if err != nil || json.Unmarshal(encoded, t) != nil || t.TakesEvents() && t.Shape == nil {
+		if err != nil || json.Unmarshal(encoded, t) != nil || (t.TakesEvents() && t.Shape == nil) {
 			return fmt.Errorf("the offset of %s is invalid: remove it, and the table is read again", t.topic)
 		}
 		s.tables[t.topic] = t

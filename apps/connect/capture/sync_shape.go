@@ -37,7 +37,7 @@ func (t *Table) SyncShape(typeOf func(column int) string) (*tablesync.Shape, err
 func (t *Table) Fill(shape *tablesync.Shape, column int, cell Cell) Change {
 	c := t.Columns[column]
 	added := shape.Column(c.fieldName)
-	if added == nil || cell.Kind == NullCell && c.hide == nil {
+	if added == nil || (cell.Kind == NullCell && c.hide == nil) {
 		return ColumnAdded.OfColumn(c.Name)
 	}
 	if c.hide == nil {

@@ -123,7 +123,8 @@ func (c *syncCopy) Begin(ctx context.Context, state tablesync.State) error {
 	if err := c.dropAside(ctx, state.Generation); err != nil {
 		return err
 	}
-	err = s.sql.Create(ctx, c.asideName(state.Generation), strings.Join(definitions, ", "), ownComment(state.Generation))
+	err = s.sql.Create(ctx, c.asideName(state.Generation), strings.Join(definitions, ", "),
+		ownComment(state.Generation))
 	if err != nil {
 		return s.confine(err)
 	}

@@ -85,7 +85,8 @@ func (c *syncCopy) fillColumns(ctx context.Context, shape *tablesync.Shape, adde
 		if value == nil {
 			continue
 		}
-		r := Row{Op: OpInsert, Fields: []Field{{Name: column.Name, Data: connect.Data{Schema: column.Schema, Value: value}}}}
+		data := connect.Data{Schema: column.Schema, Value: value}
+		r := Row{Op: OpInsert, Fields: []Field{{Name: column.Name, Data: data}}}
 		rows.adapt(&r)
 		filled, err := rows.encodeAlone(&connect.Record{}, &r)
 		if err != nil {

@@ -81,7 +81,7 @@ func (w *syncRows) readEvent(r *Row, record *connect.Record) error {
 		return tablesync.Refusal{Reason: err}
 	}
 	isWhole := (r.Op == OpInsert || r.Op == OpUpsert) && len(r.Fields) == len(w.stated.Columns)
-	if !r.Change.IsEvent || r.Keys != len(w.stated.Key) || !isWhole && r.Op != OpDelete {
+	if !r.Change.IsEvent || r.Keys != len(w.stated.Key) || (!isWhole && r.Op != OpDelete) {
 		return tablesync.Mismatch("an event lacks the columns that the source has stated")
 	}
 	w.adapt(r)
@@ -175,7 +175,8 @@ func (w *syncRows) encode(sh *Shape, record *connect.Record, r *Row) (change, er
 	e.record = record
 	e.Counts = w.counts
 	lines, keyBytes, err := sh.Writer.AppendLine(w.pending.lines, e, r)
-	if err == nil && (len(w.counts) > 0 || slices.ContainsFunc(r.Fields, func(f Field) bool { return f.IsApproximate })) {
+	isApproximate := slices.ContainsFunc(r.Fields, func(f Field) bool { return f.IsApproximate })
+	if err == nil && (len(w.counts) > 0 || isApproximate) {
 		err = ErrChanged
 	}
 	if err != nil {

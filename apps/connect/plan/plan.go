@@ -74,9 +74,12 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 	p := &Plan{Connector: connector, Java: java, Name: settings["name"], Group: state.SinkGroup(settings), directories: c.Directories,
 		ownTopics: c.OwnTopics, Redact: redactor(slices.Concat(secrets, defaultSecrets, c.literalSecrets(settings), c.literalSecrets(c.Defaults)))}
 	p.requestTopic = tablesync.RequestTopic(c.Group)
-	f.problems.add("", tablesync.Imply(own, values, IsSink(connector), java != nil))
+	f.problems.add("", tablesync.Imply(own, values, IsSink(connector)))
 	p.Config, err = java.NewConfig(own, values)
 	f.problems.add("", err)
+	if java != nil && tablesync.IsOn(p.Config) {
+		f.problems.add("", connect.Invalid(tablesync.SettingName, "it needs Troupe's own class name"))
+	}
 	f.problems.add("", checkName(p.Name))
 	// These settings are read as they are stored.
 	for _, name := range []string{"behavior", editionSetting, state.GroupSetting} {

@@ -99,7 +99,7 @@ func (f *follower) takeRecord(ctx context.Context, r *connect.Record) error {
 	switch order := at.Compare(f.state.Position); {
 	case f.table == nil:
 	case m != nil && m.Kind == Notice:
-		if order > 0 || order == 0 && !isLinked {
+		if order > 0 || (order == 0 && !isLinked) {
 			f.void(causeMissed, false)
 		} else if order < 0 && slices.Contains(m.Probes, f.probe) {
 			f.void(causeAhead, false)
@@ -124,7 +124,7 @@ const (
 
 // applyRecord applies the record at the position seen.
 func (f *follower) applyRecord(ctx context.Context, r *connect.Record, m *Marker) error {
-	if m != nil && m.Kind == Begin && f.pendingFrom >= 0 { // they are replaced, and must not be refused
+	if m != nil && m.Kind == Begin && f.pendingFrom >= 0 { // the pending changes are obsolete
 		if err := f.reopen(ctx); err != nil || f.table == nil {
 			return err
 		}
@@ -229,7 +229,7 @@ func (f *follower) flush(ctx context.Context, isEnding bool) error {
 	if f.table != nil && f.state.Stage == Complete && !f.isVoid() {
 		return f.publish(ctx)
 	}
-	if !isIdle || time.Since(f.progress.readAt) < retryInterval && f.table != nil {
+	if !isIdle || (time.Since(f.progress.readAt) < retryInterval && f.table != nil) {
 		return nil
 	}
 	before := f.state.Position

@@ -60,13 +60,10 @@ var usual = map[string]string{
 }
 
 // Imply adds the values that table.sync implies, and refuses those that contradict it.
-func Imply(defined []connect.Setting, values map[string]string, isSink, isJava bool) error {
+func Imply(defined []connect.Setting, values map[string]string, isSink bool) error {
 	given, _ := connect.NewConfig(defined, values) // the caller reports wrong values
 	if s := connect.FindSetting(defined, SettingName); s == nil || s.Kind != connect.Boolean || !IsOn(given) {
 		return nil
-	}
-	if isJava {
-		return connect.Invalid(SettingName, "it needs Troupe's own class name, or behavior=troupe")
 	}
 	fixed := maps.Clone(fixedForSources)
 	if isSink {

@@ -42,7 +42,7 @@ func (s *sink) open(ctx context.Context) error {
 		}
 		f := &follower{topic: p.Topic, target: s.target, log: s.task.Log, probe: probe, pendingFrom: -1}
 		s.followers[p] = f
-		if json.Unmarshal([]byte(c.State), &f.note) != nil { // it is empty, or from a sink without the sync
+		if json.Unmarshal([]byte(c.State), &f.note) != nil { // it is empty, or an ordinary note
 			f.note = note{}
 		}
 		if err := f.reopen(ctx); err != nil {

@@ -123,7 +123,8 @@ func (w *world) mark(kind MarkerKind, probes ...string) {
 func (w *world) stream() {
 	for ; w.sent < len(w.rows); w.sent++ {
 		w.source.Sequence++
-		w.append(connect.Record{Value: connect.Data{Value: w.rows[w.sent]}, Headers: []connect.Header{w.source.Header()}})
+		w.append(connect.Record{Value: connect.Data{Value: w.rows[w.sent]},
+			Headers: []connect.Header{w.source.Header()}})
 	}
 }
 
@@ -187,7 +188,8 @@ func TestSinkEndsEqualAfterAnyFault(t *testing.T) {
 		backup, dump := w.brokers, w.copied
 		for range 40 {
 			w.step(&backup, &dump)
-			if live := w.copied.live; len(live) == 1 || len(live) > len(w.rows) || !slices.Equal(live, w.rows[:len(live)]) {
+			live := w.copied.live
+			if len(live) == 1 || len(live) > len(w.rows) || !slices.Equal(live, w.rows[:len(live)]) {
 				t.Fatalf("seed %d: readers see %v", seed, live)
 			}
 		}

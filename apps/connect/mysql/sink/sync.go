@@ -64,8 +64,8 @@ func (c copies) Classify(err error) dbsink.Failure {
 		return dbsink.Missing
 	case 1205, mysql.CodeDeadlock:
 		return dbsink.Locked
-	case 1059, codeDuplicateColumn, 1070, 1071, 1072, 1089, 1117, 1166, 1170, 1173, 1283, 3152, 3750, // definitions
-		1553, 1644, 1828, 1829, 3108, 3837, 3959, 4092: // the user's additions
+	case 1059, codeDuplicateColumn, 1070, 1071, 1072, 1089, 1117, 1166, 1170, 1173, 1283, 3152, 3750,
+		1553, 1644, 1828, 1829, 3108, 3837, 3959, 4092: // limits, and the user's additions
 		return dbsink.Refused
 	}
 	if err != nil && (c.db.IsBadRow(err) || mysql.IsDenied(err)) {
@@ -93,7 +93,7 @@ func (c copies) ColumnType(column *tablesync.Column, shape *tablesync.Shape) str
 
 // storedField returns a field with the schema that decides a column's type.
 func storedField(c *tablesync.Column) dbsink.Field {
-	if c.AsText && schemaType(c.Schema) != "longblob" || dbsink.IsBitText(c) {
+	if (c.AsText && schemaType(c.Schema) != "longblob") || dbsink.IsBitText(c) {
 		return dbsink.Field{Name: c.Name, Data: connect.String("")}
 	}
 	return dbsink.Field{Name: c.Name, Data: connect.Data{Schema: c.Schema}}

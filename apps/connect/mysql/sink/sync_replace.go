@@ -54,7 +54,7 @@ func (c copies) Replace(ctx context.Context, name dbsink.TableName, live, aside 
 	return c.db.run(ctx, "BEGIN")
 }
 
-// checkAttached returns an obstacle for the triggers and foreign keys that a rename would take away.
+// checkAttached returns an obstacle for triggers and foreign keys that a rename would take away.
 func (c copies) checkAttached(ctx context.Context, name dbsink.TableName) error {
 	pair := "(" + literal(name.Schema) + ", " + literal(name.Table) + ")"
 	statements, err := c.findStatements(ctx,

@@ -83,8 +83,8 @@ const textualTypes = "jsonb inet cidr macaddr macaddr8 int4range int8range numra
 
 func (copies) ColumnType(column *tablesync.Column, shape *tablesync.Shape) string {
 	item, isArray := strings.CutSuffix(column.Type, "[]")
-	isText := column.Schema.Type == connect.TypeString && !isArray ||
-		column.Schema.Type == connect.TypeArray && column.Schema.Items.Type == connect.TypeString && isArray
+	isText := (column.Schema.Type == connect.TypeString && !isArray) ||
+		(column.Schema.Type == connect.TypeArray && column.Schema.Items.Type == connect.TypeString && isArray)
 	natural := columnType(dbsink.Field{Data: connect.Data{Schema: column.Schema}},
 		slices.Contains(shape.Key, column.Name), true)
 	switch {
