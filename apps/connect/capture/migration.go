@@ -32,6 +32,8 @@ const (
 	KeyChanged
 	RowsRemoved
 	RowsAdded
+	// TableRenamed has moved captured rows to a name that had no table.
+	TableRenamed
 	// PartitionAttached may have added rows. Usually it has not, so it causes no snapshot.
 	PartitionAttached
 )
@@ -113,8 +115,8 @@ func (o *Options) Judge(m Migration) (v Verdict) {
 			filled = c.Cause
 		case RowsRemoved, KeyChanged:
 			v.Notes = append(v.Notes, Note{Detail: tablestatus.MissingDeletes, Table: m.Table, Cause: c.Cause})
-		case RowsAdded, PartitionAttached:
-			if c.Kind == RowsAdded && obstacle == "" {
+		case RowsAdded, TableRenamed, PartitionAttached:
+			if c.Kind != PartitionAttached && obstacle == "" {
 				altered = c.Cause
 			} else {
 				v.Notes = append(v.Notes, Note{Detail: tablestatus.MissingRows, Table: m.Table, Cause: c.Cause})
@@ -148,8 +150,16 @@ func (o *Options) obstacleToReading(m Migration) string {
 		return "snapshot.include.collection.list lacks it"
 	case !o.Bool("snapshot.altered.tables") && !o.Bool("snapshot.added.defaults"):
 		return "snapshot.altered.tables is false"
+	case o.Text("snapshot.altered.scope") == "values" && !slices.ContainsFunc(m.Changes, o.bringsValues):
+		return "snapshot.altered.scope is values"
 	}
 	return ""
+}
+
+// bringsValues reports whether a change is in the scope "values".
+func (o *Options) bringsValues(c Change) bool {
+	isFilled := c.Kind == DefaultAdded || c.Kind == ColumnFilled || c.Kind == ColumnReplaced
+	return c.Kind == ValuesChanged || c.Kind == RowsAdded || (isFilled && o.Bool("snapshot.added.defaults"))
 }
 
 // ReadsRows reports whether the first start reads the rows that exist.

@@ -35,6 +35,7 @@ func nameSettings() []connect.Setting {
 	return []connect.Setting{
 		{Name: "topic.prefix", Doc: "The beginning of the topics' names, and the name of the offset. It is required."},
 		{Name: "database.server.name", Doc: "The former name of topic.prefix."},
+		Choice("topic.collisions", "What happens if two tables get the same topic name.", "fail", "warn"),
 		{Name: "topic.delimiter", Default: ".", Doc: "The text between the parts of a topic's name."},
 		{Name: "topic.transaction", Default: "transaction", Doc: "The end of the name of the topic for BEGIN and END."},
 		{Name: "topic.heartbeat.prefix", Aliases: []string{"heartbeat.topics.prefix"}, Default: "__debezium-heartbeat",

@@ -79,7 +79,10 @@ func settings() []connect.Setting {
 		{Name: bufferSetting, Kind: connect.Integer, Default: "67108864", Min: 1 << 20,
 			Doc: "The memory of a task for rows and keys that are not committed."},
 		flag(controlCheckSetting, "true", "Continues after Apache's sink only if that has completed its last commit."),
-		flag(renameCheckSetting, "true", "Refuses to append records that the table has from a connector of another name."),
+		{Name: renameCheckSetting, Default: "true", Choices: []string{"true", "warn", "false"},
+			Doc: "Refuses to append records that the table has from a connector of another name."},
+		{Name: stringsSetting, Default: "logical", Choices: []string{"logical", "physical"},
+			Doc: "With physical, the string columns of existing tables get times as their numbers."},
 		flag(maintainSetting, "true", "Merges small files, expires snapshots, and deletes the sink's unused files."),
 		tablesync.Setting(),
 	}, catalog.Settings())

@@ -64,6 +64,9 @@ func syncBriefly(ctx context.Context, o *state.Offsets) {
 func editionOfLevel(ctx context.Context, env *task.Environment) (state.Edition, error) {
 	ctx, cancel := context.WithTimeout(ctx, levelTimeout)
 	defer cancel()
+	if isHeld, err := level.IsBelow(ctx, env.Cluster.Kafka, level.Release050+1); !isHeld {
+		return state.Edition06, err
+	}
 	if isHeld, err := level.IsBelow(ctx, env.Cluster.Kafka, level.Release040+1); !isHeld {
 		return state.Edition05, err
 	}

@@ -145,9 +145,9 @@ func (s *keyedStore) awaitDetail(name, part string) {
 }
 
 func TestAKeyKeepsItsOrderThroughAddedPartitionsAndCrashes(t *testing.T) {
-	for tasks, broker := range map[string][]embed.Option{"3": nil, "1": {embed.Set("feature.level.hold", "5")}} {
+	for _, tasks := range []string{"1", "3"} {
 		t.Run(tasks, func(t *testing.T) {
-			s := startKeyedStore(t, 1, broker...)
+			s := startKeyedStore(t, 1)
 			for _, partitions := range []int{2, 3, 5} {
 				s.write(60)
 				s.grow(partitions)
@@ -157,53 +157,72 @@ func TestAKeyKeepsItsOrderThroughAddedPartitionsAndCrashes(t *testing.T) {
 			s.grow(7)
 			s.write(30)
 			s.await(s.rounds*storedKeys, 1)
-			for _, r := range s.Broker.ReadAll("troupe-connect-offsets") {
-				if broker != nil && bytes.Contains(r.Value, []byte("order")) {
-					t.Fatalf("a held level stores %s", r.Value)
-				}
-			}
 		})
 	}
 }
 
-// startDivided returns a store whose offsets are like those of release 0.5.0, without a worker.
-func startDivided(t *testing.T) *keyedStore {
+func TestASinkOfEdition05KeepsItsTasks(t *testing.T) {
 	s := startKeyedStore(t, 3)
-	s.write(1)
-	s.run("tasks.max=3", "key.order=false")
-	s.await(storedKeys, 3)
 	s.Worker.Close()
-	const topic = "troupe-connect-offsets"
-	for _, r := range s.Broker.ReadAll(topic) {
-		if before, after, has := strings.Cut(string(r.Value), `,"may_order":true`); has {
-			s.Broker.Write(topic, &kgo.Record{Key: r.Key, Value: []byte(before + after)})
-		}
-	}
+	s.Broker.Write("troupe-connect-offsets", kgo.KeyStringRecord(`{"edition":"out"}`, `"0.5"`))
 	s.Worker = s.AddWorker("later")
-	s.run("tasks.max=3")
-	must(t, s.Worker.SetState(t.Context(), "out", worker.Stopped))
 	s.write(1)
-	must(t, s.Worker.SetState(t.Context(), "out", worker.Running))
+	s.run("tasks.max=3")
+	s.await(storedKeys, 3)
+	s.grow(4)
+	s.write(1)
 	s.await(2*storedKeys, 3)
-	s.Worker.Close()
-	return s
-}
+	s.awaitDetail("key order", "key.order=true")
 
-func TestASinkOfAnEarlierReleaseOrdersKeysWhenItReadsAgain(t *testing.T) {
-	s := startDivided(t)
+	s.run("tasks.max=3", "key.order=true")
+	s.Worker.Close()
 	clear(s.numbers)
 	clear(s.offsets)
 	s.Worker = s.AddWorker("last")
 	s.await(4*storedKeys, 1)
 }
 
-func TestASinkOfAnEarlierReleaseKeepsItsTasksUntilItsTopicGrows(t *testing.T) {
-	s := startDivided(t)
-	s.write(20)
-	s.grow(4)
-	s.write(20)
-	s.Worker = s.AddWorker("last")
-	s.await(s.rounds*storedKeys, 1)
+func TestASinkOfEdition05WaitsForNoOtherPartition(t *testing.T) {
+	s := startKeyedStore(t, 2, embed.Set("feature.level.hold", "5"))
+	open := s.producer(kgo.TransactionalID("open"), kgo.TransactionTimeout(5*time.Minute))
+	must(t, open.BeginTransaction())
+	must(t, open.ProduceSync(t.Context(), kgo.KeyStringRecord("open", "1")).FirstErr())
+	s.write(1)
+	s.run()
+	s.await(storedKeys/2, 1)
+	for _, r := range s.Broker.ReadAll("troupe-connect-offsets") {
+		if bytes.Contains(r.Value, []byte("order")) || bytes.Contains(r.Value, []byte("0.6")) {
+			t.Fatalf("a held level stores %s", r.Value)
+		}
+	}
+}
+
+func TestOldKeysOfAGrownCompactedTopicAreReported(t *testing.T) {
+	for _, before := range []int{2, 3} {
+		t.Run(strconv.Itoa(before), func(t *testing.T) {
+			s := startKeyedStore(t, before)
+			_, err := kadm.NewClient(s.Broker.NewClient()).AlterTopicConfigs(t.Context(),
+				[]kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}, "t")
+			must(t, err)
+			var old []*kgo.Record
+			for key := range 20 {
+				old = append(old, &kgo.Record{Topic: "t", Key: fmt.Append(nil, key), Value: []byte("1"),
+					Timestamp: time.Now().Add(-48 * time.Hour)})
+			}
+			must(t, s.Broker.NewClient().ProduceSync(t.Context(), old...).FirstErr())
+			if before < 3 {
+				s.grow(3)
+			}
+			s.run()
+			s.Await("the commit", func() bool {
+				tasks := s.Status("out").Tasks
+				return len(tasks) > 0 && tasks[0].Records == 20
+			})
+			if got := s.Status("out").Tasks[0].Details["deleted rows"]; (got != "") != (before < 3) {
+				t.Errorf("the status has %q", got)
+			}
+		})
+	}
 }
 
 func TestAKeyWaitsForItsRecordBehindAnOpenTransaction(t *testing.T) {

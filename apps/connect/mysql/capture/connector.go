@@ -44,6 +44,8 @@ func settings() []connect.Setting {
 			"no_data", "schema_only", "never", "recovery", "schema_only_recovery"),
 		core.Toggle("snapshot.added.tables", "true", "Whether a table that you add to the lists gets a snapshot."),
 		core.Toggle("snapshot.altered.tables", "true", "Whether a table is read again after DDL has changed its rows."),
+		core.Choice("snapshot.altered.scope", "With values, only converted values and new rows count for that.",
+			"all", "values"),
 		core.Toggle("snapshot.added.defaults", "false", "Whether a table is read again if a new column has values."),
 		core.Choice("snapshot.locking.mode", "With none, a snapshot takes no locks. The others lock briefly.", "minimal",
 			"none", "extended", "minimal_percona", "minimal_percona_no_table_locks"),

@@ -118,7 +118,11 @@ func (m *migration) changesOf(name schema.Name) (changes []core.Change) {
 		changes = append(changes, core.RowsRemoved.Because("dropped by CREATE OR REPLACE"))
 	}
 	if origin != name && origin != (schema.Name{}) {
-		changes = append(changes, core.RowsAdded.Because("renamed from "+origin.String()))
+		kind := core.RowsAdded
+		if old == nil && m.wasCaptured[origin] {
+			kind = core.TableRenamed
+		}
+		changes = append(changes, kind.Because("renamed from "+origin.String()))
 	}
 	return changes
 }

@@ -17,7 +17,7 @@ func TestMigrations(t *testing.T) {
 	runCases(t, servers.StartMariaDB(t), map[string]func(*rig){
 		"tools": testWorkingTables, "copied": testCopiedTableKeepsMasks, "nullable": testNullableIndex,
 		"shared": testSharedTopic, "alerts": testLossesRaiseAlerts, "unseen": testUnseenChanges,
-		"swapped": testSwappedTables,
+		"swapped": testSwappedTables, "edition": testDefaultsOfEdition05,
 	})
 }
 
@@ -123,4 +123,16 @@ func testUnseenChanges(r *rig) {
 	r.contains(r.detail(core.AlteredColumns), "its DDL was not understood")
 	r.exec("SET sql_log_bin = 0", "ALTER TABLE a ADD n int DEFAULT 5", "SET sql_log_bin = 1", "UPDATE a SET v = 'y'")
 	r.expect(r.drain()[1:], "a r {id:1} null {id:1,v:y,n:5}")
+}
+
+func testDefaultsOfEdition05(r *rig) {
+	r.exec("CREATE TABLE a (id int PRIMARY KEY, v int)", "INSERT INTO a VALUES (1, 2)")
+	r.streaming("snapshot.altered.scope=values", "topic.collisions=warn")
+	r.exec("ALTER TABLE a CHANGE v w int", "RENAME TABLE a TO b_", "CREATE TABLE b$ LIKE b_")
+	r.expect(r.drain())
+	r.contains(r.detail(tablestatus.MissingValues), "edition.a")
+	r.contains(r.detail(tablestatus.MissingRows), "renamed from edition.a")
+	r.contains(r.detail(tablestatus.MissingRows), "would share a topic")
+	r.exec("ALTER TABLE b_ MODIFY w text")
+	r.expect(r.drain(), "b_ r {id:1} null {id:1,w:2}")
 }

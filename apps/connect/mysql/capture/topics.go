@@ -7,7 +7,7 @@ import (
 // checkTopics fails if two captured tables map to one topic.
 func (s *definitions) checkTopics() error {
 	err := s.findSharedTopic(scope{})
-	if err != nil && s.sharesTopics {
+	if err != nil && (s.sharesTopics || s.options.Text("topic.collisions") == "warn") {
 		s.status.noteOnce(tablestatus.MissingRows, "copies by key", err.Error())
 		return nil
 	}

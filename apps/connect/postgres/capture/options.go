@@ -27,6 +27,7 @@ type options struct {
 	// connector is its name, and owner the same as GROUP/NAME.
 	connector, owner string
 	findPositions    func(field, text string) map[string][]connect.Fields
+	report           func(name, value string)
 	slot             string
 	// unavailable stands for an unchanged long value.
 	unavailable string
@@ -54,6 +55,7 @@ func newOptions(t *connect.Task) (*options, error) {
 	o := &options{
 		Options:  common,
 		behavior: behaviorOf(c),
+		report:   t.Report,
 		server: postgres.Server{Host: from("hostname"), Port: from("port"), User: from("user"), Database: from("dbname"),
 			Password: postgres.From(c, "database.password"), SSLMode: from("sslmode"), RootCert: from("sslrootcert"), Cert: from("sslcert"),
 			Key: from("sslkey"), Directories: t.Directories},

@@ -188,7 +188,7 @@ func (d *database) list(ctx context.Context, p *publication, mayAlter bool, begu
 	for _, t := range chosen {
 		names = append(names, [2]string{t.schema, t.name})
 	}
-	if err := d.CheckTopicNames(names); err != nil {
+	if err := d.checkTopics(names); err != nil {
 		return nil, err
 	}
 	if (d.manages(p) || d.extends(p)) && mayAlter {

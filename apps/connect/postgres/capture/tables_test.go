@@ -77,4 +77,11 @@ func testCheck(r *rig) {
 	r.contains(check(r.Context(), r.task("table.include.list=public.late")), "public.late has a deferrable primary key")
 	r.exec(`CREATE TABLE "заказы" (id int PRIMARY KEY); CREATE TABLE "товары" (id int PRIMARY KEY)`)
 	r.contains(check(r.Context(), r.task()), "public.заказы and public.товары would share a topic")
+	const warn, delimiter = "topic.collisions=warn", "topic.delimiter=_"
+	r.contains(check(r.Context(), r.task(warn)), "would share a topic")
+	r.exec(`DROP TABLE late, "заказы"; CREATE SCHEMA public_a; CREATE TABLE public_a.b (id int PRIMARY KEY);
+		CREATE TABLE a_b (id int PRIMARY KEY)`)
+	r.contains(check(r.Context(), r.task(delimiter)), "would share a topic")
+	r.must(check(r.Context(), r.task(delimiter, warn)))
+	r.contains(r.detail("shared topic"), "public_a_b")
 }
