@@ -56,6 +56,10 @@ func testRetyped(f *fixture) {
 	d.write(plain(`{"n":"12","b":"yes","d":"2024-02-29T00:00:00Z","u":"A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11","p":"0.5"}`))
 	d.wantRejected(plain(`{"n":"001"}`), `the column "n"`)
 	f.want("TABLE plain", "12|t|2024-02-29|a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11|0.50")
+	f.must(d.Close())
+	f.exec("CREATE TABLE spans (v interval)")
+	f.open("spans").write(plain(`{"v":1.5}`))
+	f.want("TABLE spans", "00:00:01.5")
 }
 
 // testMigration renames a column with long values in the source, and adds its old name again.
