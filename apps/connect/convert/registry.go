@@ -84,6 +84,11 @@ type registryConverter struct {
 	cutTimes int64
 }
 
+// TimeCutter is a converter whose format has finer times than Connect.
+type TimeCutter interface{ CutTimes() int64 }
+
+var _ TimeCutter = (*registryConverter)(nil)
+
 // CutTimes returns the number of decoded times that have lost digits of their seconds.
 func (c *registryConverter) CutTimes() int64 { return c.cutTimes }
 

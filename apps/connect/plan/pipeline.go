@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
+	"github.com/troupe-broker/troupe/apps/connect/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -109,7 +110,7 @@ func (p *Pipeline) Decode(ctx context.Context, in *kgo.Record, r *connect.Record
 // CutTimes returns the number of times that have lost digits in the converters.
 func (p *Pipeline) CutTimes() (count int64) {
 	for _, c := range []converter{p.key, p.value} {
-		if counter, counts := c.Converter.(interface{ CutTimes() int64 }); counts {
+		if counter, counts := c.Converter.(convert.TimeCutter); counts {
 			count += counter.CutTimes()
 		}
 	}
