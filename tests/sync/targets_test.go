@@ -149,6 +149,37 @@ var databaseTarget = map[string]func(*rig){
 		r.source.run(r.t, "UPDATE items SET a = 0 WHERE id = 1")
 		r.awaitEqual()
 	},
+	"restored copy": func(r *rig) {
+		r.awaitStatus(r.target.product, "items", "following")
+		time.Sleep(time.Second) // MySQL tells tables apart by the second of their creation
+		if r.target.isPostgres() {
+			r.target.run(r.t, "TRUNCATE items")
+		} else {
+			r.target.run(r.t, "CREATE TABLE dumped LIKE items; RENAME TABLE items TO gone, dumped TO items")
+		}
+		r.source.run(r.t, "UPDATE items SET a = 0 WHERE id = 1")
+		r.awaitEqual()
+	},
+	"locked copy": func(r *rig) {
+		r.target.run(r.t, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; BEGIN; SELECT * FROM items FOR UPDATE")
+		r.source.run(r.t, "UPDATE items SET a = 0")
+		r.awaitStatus(r.target.product, "items", "blocked", "lock")
+		r.awaitOther()
+		r.target.run(r.t, "COMMIT")
+		r.awaitEqual()
+	},
+	"older transaction": func(r *rig) {
+		if r.target.isPostgres() {
+			r.target.run(r.t, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+		} else {
+			r.target.run(r.t, "BEGIN; SELECT * FROM items")
+		}
+		r.source.run(r.t, "ALTER TABLE items RENAME a TO c")
+		r.awaitStatus(r.target.product, "items", "blocked", "transaction")
+		r.expect("SELECT sum(a) FROM items", "30")
+		r.target.run(r.t, "COMMIT")
+		r.awaitEqual()
+	},
 	"views and indexes": func(r *rig) {
 		r.target.run(r.t, "CREATE VIEW seen AS SELECT id, a FROM items; CREATE INDEX by_a ON items (a)")
 		r.source.run(r.t, "ALTER TABLE items RENAME b TO c")

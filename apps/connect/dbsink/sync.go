@@ -16,8 +16,9 @@ import (
 
 // Copies has the SQL in which databases differ for table.sync. It shares its [Database]'s session.
 type Copies interface {
-	// Begin begins a transaction in which the server lets statements take any time.
-	Begin(ctx context.Context) error
+	// Begin begins a transaction whose statements can take any time, but wait for a lock only for some
+	// seconds.
+	Begin(ctx context.Context, lockSeconds int) error
 	// Exec has no timeout, since a statement can copy a table. It returns the number of changed rows.
 	Exec(ctx context.Context, sql string) (int64, error)
 	Query(ctx context.Context, sql string) ([][]string, error)
@@ -38,6 +39,8 @@ type Copies interface {
 	// Create creates a table with its schema, unless it exists.
 	Create(ctx context.Context, name TableName, columns, comment string) error
 	Comment(ctx context.Context, t *Table) (string, error)
+	// Identify shows whether a table was truncated or created anew.
+	Identify(ctx context.Context, t *Table) (Identity, error)
 	Layout(t *Table) Layout
 	// Alter runs DDL that waits only briefly for its lock, since readers queue up after it.
 	Alter(ctx context.Context, sql string) error
@@ -197,9 +200,12 @@ func (s *syncTarget) Close() error {
 	return nil
 }
 
+// lockSeconds is how long all tables wait for a lock on one copy. That copy then continues aside.
+const lockSeconds = 5
+
 // transact commits the work, or rolls it back after its error.
 func (s *syncTarget) transact(ctx context.Context, work func() error) error {
-	if err := s.sql.Begin(ctx); err != nil {
+	if err := s.sql.Begin(ctx, lockSeconds); err != nil {
 		return err
 	}
 	err := work()
@@ -220,6 +226,8 @@ func (s *syncTarget) confine(err error) error {
 	switch s.sql.Classify(err) {
 	case Missing:
 		return tablesync.Mismatch("its copy was changed in the target: " + err.Error())
+	case Locked:
+		return tablesync.Mismatch("another session has a lock on its copy")
 	case Refused:
 		return tablesync.Refusal{Reason: err}
 	}

@@ -49,8 +49,8 @@ func (c *syncCopy) describeLive(ctx context.Context) (*Table, string, error) {
 		return nil, "", err
 	}
 	if !strings.Contains(comment, ownMark) {
-		return nil, "", tablesync.Refuse("the target has a table %s that the sync has not created: rename or drop it, "+
-			"or let the sync replace its rows by adding %q to its comment", t.SQL, ownMark)
+		return nil, "", tablesync.Refuse("the target has a table %s that the sync has not created, or whose comment "+
+			"was replaced: rename or drop it, or give it to the sync by adding %q to its comment", t.SQL, ownMark)
 	}
 	if refusal := cmp.Or(t.Refusal, t.CaptureRefusal); refusal != nil {
 		return nil, "", tablesync.Refusal{Reason: refusal}
@@ -71,6 +71,9 @@ func (c *syncCopy) describeCurrent(ctx context.Context) (t *Table, err error) {
 	if t == nil && err == nil {
 		err = tablesync.Mismatch("its copy was dropped")
 	}
+	if err == nil && c.stored.Stage == tablesync.Published {
+		err = c.checkIdentity(ctx, t)
+	}
 	return t, err
 }
 
@@ -84,13 +87,13 @@ func (c *syncCopy) open(ctx context.Context) (none tablesync.State, err error) {
 		err = c.checkCreation(ctx)
 	}
 	c.isRenamed = c.stored.Stage == tablesync.Complete && strings.Contains(comment, ownComment(c.stored.Generation))
-	if err == nil && c.stored.Stage != tablesync.Published && !c.isRenamed {
-		current, err = c.target.db.Describe(ctx, c.asideName(c.stored.Generation))
+	if err == nil {
+		_, err = c.describeCurrent(ctx)
 	}
-	if err != nil || current == nil {
-		return none, err
+	if _, isGone := errors.AsType[tablesync.Mismatch](err); isGone {
+		return none, nil
 	}
-	return c.stored.State, nil
+	return c.stored.State, err
 }
 
 func (c *syncCopy) checkCreation(ctx context.Context) error {
@@ -205,6 +208,12 @@ func (c *syncCopy) Publish(ctx context.Context, state tablesync.State) error {
 		return c.target.confine(err)
 	}
 	c.isRenamed = false
+	if _, err := c.describeCurrent(ctx); err != nil {
+		return err
+	}
+	if err := c.fence(ctx); err != nil { // it stores the identity
+		return err
+	}
 	return c.dropAside(ctx, state.Generation)
 }
 

@@ -16,6 +16,8 @@ type syncState struct {
 	tablesync.State
 	// Owned has the columns that the sink has given the published table. Any other is the user's.
 	Owned []string `json:"owned"`
+	// Live identifies the published table.
+	Live Identity `json:"live"`
 
 	// version counts the writes of the row, which fences other tasks. It is 0 without a row.
 	version int64
@@ -48,7 +50,10 @@ func (s *syncTarget) createStateTable(ctx context.Context) error {
 
 // store runs work, unless it is nil, and stores a state in the same transaction.
 func (c *syncCopy) store(ctx context.Context, state tablesync.State, owned []string, work func() error) error {
-	s, next := c.target, syncState{State: state, Owned: owned, version: c.stored.version + 1}
+	s, next := c.target, syncState{State: state, Owned: owned, Live: c.stored.Live, version: c.stored.version + 1}
+	if state.Stage == tablesync.Published && c.stored.Stage != tablesync.Published {
+		next.Live = Identity{}
+	}
 	encoded, err := json.Marshal(next)
 	if err != nil {
 		return err
@@ -84,4 +89,18 @@ func (c *syncCopy) store(ctx context.Context, state tablesync.State, owned []str
 // fence fails if another task has got further. It comes before DDL, which MySQL cannot undo.
 func (c *syncCopy) fence(ctx context.Context) error {
 	return c.store(ctx, c.stored.State, c.stored.Owned, nil)
+}
+
+// checkIdentity returns a mismatch if the published table was truncated, or restored by itself.
+func (c *syncCopy) checkIdentity(ctx context.Context, live *Table) error {
+	now, err := c.target.sql.Identify(ctx, live)
+	if err != nil || now.Instance == "" {
+		return err
+	}
+	now.Basis = digest(now.Basis)
+	if now.Basis == c.stored.Live.Basis && now.Instance != c.stored.Live.Instance {
+		return tablesync.Mismatch("its copy was truncated, rebuilt or restored")
+	}
+	c.stored.Live = now
+	return nil
 }

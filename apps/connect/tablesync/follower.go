@@ -118,7 +118,7 @@ func (f *follower) takeRecord(ctx context.Context, r *connect.Record) error {
 }
 
 const (
-	causeMissed = "the target lacks records that the sink can no longer read"
+	causeMissed = "its copy was dropped, emptied or restored, or the topic has lost records"
 	causeAhead  = "the target has records that the topic lacks"
 )
 

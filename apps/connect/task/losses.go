@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -71,6 +72,9 @@ func (l *ledger) noteGone(own []connect.Partition, offsets state.SinkOffsets) {
 
 // reportLosses sets the detail "lost". Partitions that exist come first.
 func (l *ledger) reportLosses() {
+	if tablesync.IsOn(l.plan.Config) { // such a sink has its tables read again
+		return
+	}
 	var losses []string
 	add := func(p connect.Partition, progress state.Progress) {
 		if gap := progress.Gap; gap.Cause != "" && gap.Cause != state.CauseMoved {

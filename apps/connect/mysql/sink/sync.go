@@ -18,7 +18,10 @@ type copies struct{ db *database }
 
 func (db *database) Copies() dbsink.Copies { return copies{db} }
 
-func (c copies) Begin(ctx context.Context) error { return c.db.run(ctx, "BEGIN") }
+func (c copies) Begin(ctx context.Context, lockSeconds int) error {
+	limits := fmt.Sprintf("SET innodb_lock_wait_timeout = %d, lock_wait_timeout = %[1]d", lockSeconds)
+	return c.db.run(ctx, limits, "BEGIN")
+}
 
 func (c copies) Exec(ctx context.Context, sql string) (int64, error) {
 	result, err := c.db.conn.Exec(ctx, sql)
@@ -106,6 +109,10 @@ func (c copies) Create(ctx context.Context, name dbsink.TableName, columns, comm
 func (c copies) Comment(ctx context.Context, t *dbsink.Table) (string, error) {
 	row, err := c.db.queryRow(ctx, "SELECT table_comment FROM information_schema.tables WHERE "+isTable(t.Name))
 	return row.Text(0), err
+}
+
+func (c copies) Identify(ctx context.Context, t *dbsink.Table) (dbsink.Identity, error) {
+	return (&offsetTable{db: c.db}).Identify(ctx, t)
 }
 
 func (copies) Layout(shared *dbsink.Table) dbsink.Layout {

@@ -23,8 +23,9 @@ func (db *database) Copies() dbsink.Copies {
 
 const briefLock = "SET LOCAL lock_timeout = '1s'; "
 
-func (c copies) Begin(ctx context.Context) error {
-	_, err := c.db.exec(ctx, "BEGIN; SET LOCAL statement_timeout = 0")
+func (c copies) Begin(ctx context.Context, lockSeconds int) error {
+	_, err := c.db.exec(ctx,
+		fmt.Sprintf("BEGIN; SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = '%ds'", lockSeconds))
 	return err
 }
 
@@ -119,6 +120,11 @@ func (c copies) Comment(ctx context.Context, t *dbsink.Table) (string, error) {
 		return "", err
 	}
 	return rows[0][0], nil
+}
+
+func (c copies) Identify(ctx context.Context, t *dbsink.Table) (dbsink.Identity, error) {
+	rows, err := c.db.query(ctx, "SELECT oid || '/' || relfilenode FROM pg_class WHERE oid = to_regclass($1)", t.SQL)
+	return dbsink.Identity{Instance: strings.Join(slices.Concat(rows...), "")}, err
 }
 
 func (copies) Layout(shared *dbsink.Table) dbsink.Layout {

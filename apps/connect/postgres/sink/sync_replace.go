@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/dbsink"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 )
 
 // dependentsSQL returns a statement for each view, index and constraint of a column.
@@ -35,6 +36,9 @@ func (c copies) Replace(ctx context.Context, name dbsink.TableName, live, aside 
 	if live == nil {
 		return c.Alter(ctx, "ALTER TABLE "+aside.SQL+" RENAME TO "+quote(name.Table))
 	}
+	if err := c.checkSnapshots(ctx, aside); err != nil {
+		return err
+	}
 	old, next := live.Columns.(*table), aside.Columns.(*table)
 	clauses, err := c.columnClauses(ctx, old, next)
 	if err != nil {
@@ -51,6 +55,20 @@ func (c copies) Replace(ctx context.Context, name dbsink.TableName, live, aside 
 	alter := "; ALTER TABLE " + live.SQL + " "
 	_, err = c.Exec(ctx, briefLock+"TRUNCATE "+old.only+alter+strings.Join(clauses, alter)+"; "+
 		dbsink.CopySQL(c, live, aside))
+	return err
+}
+
+// checkSnapshots waits for the transactions that are older than a generation. PostgreSQL shows them
+// a rewritten table as empty.
+func (c copies) checkSnapshots(ctx context.Context, aside *dbsink.Table) error {
+	rows, err := c.db.query(ctx, `SELECT pid FROM pg_stat_activity WHERE datname = current_database()
+		AND pid <> pg_backend_pid() AND usesysid IS NOT NULL AND application_name NOT LIKE 'troupe%'
+		AND coalesce(xact_start < now() - interval '100 ms', true)
+		AND age(backend_xmin) >= (SELECT age(xmin) FROM pg_class WHERE oid = to_regclass($1))`, aside.SQL)
+	if len(rows) > 0 {
+		return tablesync.Obstacle("it waits for the transaction of process " + rows[0][0] +
+			", which would see the altered table as empty")
+	}
 	return err
 }
 
