@@ -125,6 +125,11 @@ var anyTarget = map[string]func(*rig){
 		r.source.run(r.t, "INSERT INTO log VALUES (2)")
 		r.awaitEqual()
 	},
+	"odd keys and tables": func(r *rig) {
+		r.source.run(r.t, "CREATE TABLE 用户 (id int, ends timestamp, PRIMARY KEY (id, ends)); CREATE TABLE 订单 (id int); "+
+			"INSERT INTO 用户 VALUES (1, 'infinity'), (1, '2024-01-01')")
+		r.awaitEqual()
+	},
 	"odd values and names": func(r *rig) {
 		r.source.run(r.t, `ALTER TABLE items ADD "x""y'`+"`"+`%s\" numeric(5,1) DEFAULT 1.5, ADD d date, `+
 			`ADD e text DEFAULT 'a\''b'`)

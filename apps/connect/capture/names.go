@@ -7,6 +7,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/troupe-broker/troupe/apps/connect/jdbc"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -18,7 +19,11 @@ func TopicPrefix(c connect.Config) string {
 
 // TopicName joins the parts of a topic's name, and makes it valid.
 func (o *Options) TopicName(parts ...string) string {
-	return jdbc.TopicName(strings.Join(parts, cmp.Or(strings.TrimSpace(o.Text("topic.delimiter")), ".")))
+	name := strings.Join(parts, cmp.Or(strings.TrimSpace(o.Text("topic.delimiter")), "."))
+	if tablesync.IsOn(o.Config) {
+		return tablesync.TopicName(name)
+	}
+	return jdbc.TopicName(name)
 }
 
 // SchemaName returns the beginning of the names of a topic's schemas.

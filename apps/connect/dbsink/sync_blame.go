@@ -84,9 +84,9 @@ func (w *syncRows) misfit(name string, reason error) error {
 	}
 	reason = fmt.Errorf("the column %s: %v", name, reason)
 	if c := w.stated.Column(name); c != nil {
-		text := *c
-		text.AsText = true
-		if w.target.sql.ColumnType(&text, w.stated) != w.target.sql.ColumnType(c, w.stated) {
+		next := &tablesync.Shape{Columns: slices.Clone(w.stated.Columns), Key: w.stated.Key}
+		next.Column(name).AsText = true
+		if w.target.sql.ColumnType(next.Column(name), next) != w.target.sql.ColumnType(c, w.stated) {
 			return tablesync.Misfit{Column: name, Reason: reason}
 		}
 	}

@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/apps/connect/capture"
-	"github.com/troupe-broker/troupe/apps/connect/jdbc"
 	"github.com/troupe-broker/troupe/apps/connect/state"
 	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -76,7 +76,7 @@ func (p *place) rereadInFolder(out io.Writer, given string) error {
 	}
 	var all []syncedTable
 	for _, t := range s.tables().Sorted() {
-		all = append(all, syncedTable{t, s.Name.source(), jdbc.TopicName(s.Name.prefix() + "." + t.Name)})
+		all = append(all, syncedTable{t, s.Name.source(), tablesync.TopicName(s.Name.prefix() + "." + t.Name)})
 	}
 	t, err := findTable(all, given)
 	if err == nil {

@@ -98,7 +98,7 @@ point | ST_GeomFromText('POINT(1 1)', 4326) | point(1, 1)
 geometry | ST_GeomFromText('LINESTRING(0 0,1 1)', 3857) | ST_GeomFromText('LINESTRING(0 0,1 1)')
 `
 	mysqlTypes   = mysqlFamilyTypes + `vector(2) | TO_VECTOR('[0.1,2]') | TO_VECTOR('[0.10000001,2]')`
-	mariaDBTypes = mysqlFamilyTypes + "uuid | uuid() | uuid()\ninet6 | '::1' | '::ffff:0.0.0.1'"
+	mariaDBTypes = mysqlFamilyTypes + "uuid | uuid() | uuid()\ninet6 | '::1.2.3.4' | '::ffff:0.0.0.1'"
 )
 
 func TestSyncAndDiffOfEachType(t *testing.T) {

@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strconv"
 
+	"github.com/troupe-broker/troupe/apps/connect/jdbc"
 	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -108,6 +110,14 @@ func ReadMarks(r *connect.Record) (Position, *Marker, error) {
 		return at, nil, fmt.Errorf("the marker at offset %d is invalid: %w", r.Offset, err)
 	}
 	return at, m, nil
+}
+
+// TopicName makes a name valid for a topic. A hash keeps names apart that have lost characters.
+func TopicName(name string) string {
+	if valid := jdbc.TopicName(name); valid != name {
+		return fmt.Sprintf("%s-%08x", valid, crc32.ChecksumIEEE([]byte(name)))
+	}
+	return name
 }
 
 // RequestTopic returns the topic with the requests to all sources of a group of workers.

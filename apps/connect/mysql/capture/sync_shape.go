@@ -73,6 +73,12 @@ func withCatalogTypes(t *schema.Table) *schema.Table {
 }
 
 func shapeOf(t *core.Table, definition *schema.Table) (*tablesync.Shape, error) {
+	for _, i := range t.Key {
+		if c := definition.Columns[i]; slices.Contains(c.Labels, "") {
+			return nil, fmt.Errorf("the key column %s of %s has an empty label, which reads like an invalid value: "+
+				"rename that label", c.Name, t)
+		}
+	}
 	return t.SyncShape(func(i int) string {
 		c := &definition.Columns[i]
 		switch {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/tests/servers"
 )
@@ -233,20 +234,23 @@ func testSyncRefusals(r *syncRig) {
 	r.must(check(r.Context(), r.task()))
 	r.contains(check(r.Context(), r.task("gtid.source.excludes=x")), "cannot be combined")
 	r.run(`CREATE TABLE odd (id int PRIMARY KEY, v text CHARACTER SET dec8); CREATE TABLE merged (id int) ENGINE=MERGE;
-		CREATE TABLE p (id int PRIMARY KEY); CREATE TABLE xä (id int); CREATE TABLE xö (id int);
+		CREATE TABLE p (id int PRIMARY KEY); CREATE TABLE xä (id int); CREATE TABLE e (k enum('') KEY);
 		CREATE TABLE c (id int, FOREIGN KEY (id) REFERENCES p (id) ON DELETE CASCADE);
 		CREATE TABLE rare (id int PRIMARY KEY, v text CHARACTER SET big5); INSERT INTO rare VALUES (1, x'c6a1');
 		CREATE USER narrow; GRANT SELECT ON c TO narrow`)
+	_, twin, _ := strings.Cut(tablesync.TopicName(r.task().Config.Text("topic.prefix")+".refusals.xä"), ".refusals.")
+	r.run("CREATE TABLE `" + twin + "` (id int)")
+	r.contains(check(r.Context(), r.task()), "empty label")
 	for _, want := range []string{"refusals.odd.v", "`merged` ENGINE=InnoDB", "share a topic", "id of refusals.p"} {
 		r.contains(check(r.Context(), r.task("column.exclude.list=DB.p.id")), want)
 	}
 	r.contains(check(r.Context(), r.task("database.user=narrow")), map[bool]string{
 		true: "GRANT SELECT ON `refusals`.`p`", false: "GRANT LOCK TABLES ON `refusals`.*"}[r.server.IsMariaDB])
 	r.start()
-	for table, cause := range map[string]string{"odd": "dec8", "merged": "engine", "x_": "share", "rare": "decoded"} {
+	for table, cause := range map[string]string{"odd": "dec8", "merged": "engine", twin: "share", "rare": "decoded"} {
 		r.contains(r.awaitPhase(table, tablestatus.Stopped).cause, cause)
 	}
-	r.run("INSERT INTO odd VALUES (1, 'a'); INSERT INTO p VALUES (1); INSERT INTO xö VALUES (1)")
+	r.run("INSERT INTO odd VALUES (1, 'a'); INSERT INTO p VALUES (1); INSERT INTO `" + twin + "` VALUES (1)")
 	r.expectEqual("p")
 	restarted := r.task()
 	restarted.FindPositions = func(field, value string) map[string][]connect.Fields {
@@ -258,5 +262,5 @@ func testSyncRefusals(r *syncRig) {
 	r.must(check(r.Context(), restarted))
 	r.run("ALTER TABLE odd MODIFY v text; ALTER TABLE merged ENGINE=InnoDB; UPDATE rare SET v = 'a'; DROP TABLE xä")
 	r.expectEqual("odd", "merged", "rare")
-	r.contains(r.awaitPhase("x_", tablestatus.Following).rows, "id:1")
+	r.contains(r.awaitPhase(twin, tablestatus.Following).rows, "id:1")
 }

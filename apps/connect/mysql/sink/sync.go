@@ -3,6 +3,7 @@ package sink
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -103,6 +104,10 @@ func storedField(c *tablesync.Column) dbsink.Field {
 }
 
 func (c copies) Create(ctx context.Context, name dbsink.TableName, columns, comment string) error {
+	// A session keeps its limit, so only a new session takes the row that has stopped a table.
+	if row, _ := c.db.queryRow(ctx, "SELECT @@global.max_allowed_packet"); int(row.Int(0)) > c.db.packetMax {
+		return connect.Unavailable(errors.New("max_allowed_packet was raised, so the task connects again"))
+	}
 	return c.db.createTable(ctx, name, c.db.createSQL(name, columns)+" COMMENT = "+literal(comment))
 }
 

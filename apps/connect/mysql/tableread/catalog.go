@@ -44,7 +44,8 @@ func typeOf(declared string) stored.Type {
 		t = stored.Type{Kind: stored.Array, Item: &stored.Type{Kind: stored.Float32}}
 	default:
 		t.Kind = map[string]stored.Kind{"decimal": stored.Decimal, "float": stored.Float32, "double": stored.Float64,
-			"bit": stored.Bits, "time": stored.Duration, "json": stored.JSON, "uuid": stored.UUID}[declared]
+			"bit": stored.Bits, "time": stored.Duration, "json": stored.JSON, "uuid": stored.UUID,
+			"inet6": stored.Address}[declared]
 	}
 	return t
 }

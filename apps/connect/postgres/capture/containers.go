@@ -35,7 +35,6 @@ func cutItem(text, ends string) (item string, isNull bool, rest string) {
 
 // arrayCodec flattens an array of several dimensions, and drops bounds. Neither is exact.
 func arrayCodec(item codec, t *dataType) codec {
-	item.Optional = t.item.labels == nil
 	ends := string(t.delimiter) + "}"
 	c := core.NewCodec(connect.TypeArray, "", func(text string) (any, bool) {
 		bounds, text, _ := strings.Cut(text, "{")

@@ -9,6 +9,7 @@ import (
 
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -44,7 +45,9 @@ func (d *database) codec(t *dataType, modifier int32) codec {
 	}
 	switch {
 	case t.item != nil:
-		return arrayCodec(d.codec(t.item, modifier), t)
+		item := d.codec(t.item, modifier)
+		item.Optional = t.item.labels == nil || tablesync.IsOn(d.Config)
+		return arrayCodec(item, t)
 	case t.labels != nil:
 		return core.TextCodec(cdc.EnumName).With("allowed", *t.labels).WithZero("")
 	case !t.isBuiltin:

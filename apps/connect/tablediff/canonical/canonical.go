@@ -6,6 +6,7 @@ package canonical
 import (
 	"bytes"
 	"fmt"
+	"net/netip"
 
 	"github.com/troupe-broker/troupe/apps/connect/tablediff/stored"
 )
@@ -67,6 +68,8 @@ func forMeaning(meaning, own, other stored.Type) Func {
 			return appendWKB
 		}
 		return appendGeometry
+	case stored.Address:
+		return appendAddress
 	case stored.UUID:
 		if own.Kind == stored.Bytes {
 			return appendUUID
@@ -83,4 +86,11 @@ func appendUUID(dst, b []byte) []byte {
 		return append(dst, b...)
 	}
 	return fmt.Appendf(dst, "%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+}
+
+func appendAddress(dst, cell []byte) []byte {
+	if address, err := netip.ParseAddr(string(cell)); err == nil {
+		return address.AppendTo(dst)
+	}
+	return append(dst, cell...)
 }

@@ -16,6 +16,7 @@ const (
 	Text   Kind = iota
 	Padded      // a text whose trailing blanks mean nothing
 	UUID
+	Address // IPv6
 	Boolean
 	Integer
 	Decimal
