@@ -91,6 +91,9 @@ const notUnderstood = "its DDL was not understood"
 // Harm returns the cause for which a synced table needs a new generation, or "".
 func (m Migration) Harm() string {
 	for _, c := range m.Changes {
+		if c.Kind == KeyChanged {
+			return "its key has changed"
+		}
 		if !c.isHarmless() {
 			return cmp.Or(c.Cause, notUnderstood)
 		}

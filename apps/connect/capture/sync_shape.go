@@ -54,7 +54,7 @@ func (t *Table) Fill(shape *tablesync.Shape, column int, cell Cell) Change {
 // compareShapes returns the changes that two shapes show by themselves.
 func compareShapes(before, after *tablesync.Shape) (changes []Change) {
 	if !slices.Equal(before.Key, after.Key) {
-		changes = append(changes, KeyChanged.Because("it has another key"))
+		changes = append(changes, Change{Kind: KeyChanged})
 	}
 	for _, c := range after.Columns {
 		if old := before.Column(c.Name); old != nil && old.Form() != c.Form() {
