@@ -37,7 +37,7 @@ type syncRig struct {
 func synced(test func(*syncRig)) func(*rig) {
 	return func(r *rig) {
 		implied := map[string]string{tablesync.SettingName: "true", "table.sync.pause.ms": "0"}
-		r.must(tablesync.Imply(Connector().Settings, implied, false, false))
+		r.must(tablesync.Imply(Connector().Settings, implied, false))
 		for name, value := range implied {
 			if !strings.HasPrefix(name, "topic.creation.") {
 				r.settings = append(r.settings, name+"="+value)

@@ -62,7 +62,7 @@ type replayed struct {
 func newSyncRig(t *testing.T, server *servers.Postgres, name string) *syncRig {
 	r := &syncRig{newRig(t, server, name), map[string]*replayed{}}
 	values := connecttest.Settings("table.sync=true", "table.sync.pause.ms=0")
-	r.must(tablesync.Imply(Connector().Settings, values, false, false))
+	r.must(tablesync.Imply(Connector().Settings, values, false))
 	for name, value := range values {
 		if !strings.HasPrefix(name, "topic.creation.") {
 			r.settings = append(r.settings, name+"="+value)
