@@ -234,6 +234,7 @@ func connectorJobs() []*job {
 		group(job{name: "sync", packages: "tests/sync", watches: "apps/connect/tablesync "},
 			job{name: "seeds", run: "SeedsEndEqual", watches: capture + "apps/connect/mysql apps/connect/postgres"},
 			job{name: "plain", run: "SeedsWithoutTheSync", watches: capture},
+			job{name: "targets-mysql", run: "TestTargetsMySQL", watches: sink},
 			job{name: "targets", run: "TestTargets", watches: sink},
 			job{name: "iceberg", run: "SyncToIceberg", watches: "apps/connect/iceberg"},
 			job{name: "nessie", run: "SyncToNessie", role: ungated},

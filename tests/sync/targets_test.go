@@ -220,9 +220,13 @@ var databaseTarget = map[string]func(*rig){
 	},
 }
 
-func TestTargets(t *testing.T) {
+func TestTargetsPostgres(t *testing.T) { testTargets(t, "postgres", "iceberg") }
+
+func TestTargetsMySQL(t *testing.T) { testTargets(t, "mysql", "mariadb") }
+
+func testTargets(t *testing.T, products ...string) {
 	sources := startServer(t, "postgres")
-	for _, product := range []string{"postgres", "mysql", "mariadb", "iceberg"} {
+	for _, product := range products {
 		t.Run(product, func(t *testing.T) {
 			targets := startServer(t, product)
 			runRigs(t, sources, targets, anyTarget)
