@@ -31,6 +31,8 @@ type Conversions struct {
 	Rounds bool
 	// IsLenient leaves all else about such a value to the database too.
 	IsLenient bool
+	// TakesSeconds lets an interval column take a float or a decimal.
+	TakesSeconds bool
 	// calendar is for Connect's timestamps and times, and dateCalendar for its dates.
 	calendar, dateCalendar jdbc.Calendar
 }
@@ -42,6 +44,7 @@ func newConversions(c connect.Config) (Conversions, error) {
 	}
 	v := Conversions{Types: c.Text("column.types"), Rounds: c.Bool("round.values"), calendar: calendar,
 		dateCalendar: calendar}
+	v.TakesSeconds = c.Bool("interval.seconds")
 	v.IsLenient = v.Rounds && c.Bool("trust.values")
 	if c.Has("trust.values") && c.Bool("trust.values") && !v.Rounds {
 		err = cmp.Or[error](err, connect.Invalid("trust.values", "it needs round.values=true"))

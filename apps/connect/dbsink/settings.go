@@ -33,6 +33,8 @@ func settings() []connect.Setting {
 		{Name: "field.exclude.list", Kind: connect.List, Doc: "The fields of the value that are left out, as FIELD or TOPIC:FIELD."},
 		{Name: "auto.create", Kind: connect.Boolean, Default: "false", Doc: "Creates missing tables."},
 		{Name: "auto.evolve", Kind: connect.Boolean, Default: "false", Doc: "Adds and widens columns."},
+		{Name: "interval.seconds", Kind: connect.Boolean, Default: "false",
+			Doc: "Lets PostgreSQL read a float or a decimal as the seconds of an interval."},
 		{Name: "widen.columns", Kind: connect.Boolean, Default: "true",
 			Doc: "With false, auto.evolve only adds columns."},
 		{Name: "rename.check", Default: "true", Choices: []string{"true", "warn", "false"},

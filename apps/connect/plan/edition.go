@@ -35,6 +35,7 @@ var defaultsOf04 = map[string]string{
 // defaultsOf05 apply under any class name, in all editions before 0.6.
 var defaultsOf05 = map[string]string{
 	"widen.columns":          "false",
+	"interval.seconds":       "true",
 	"tables.merge":           "warn",
 	"rename.check":           "warn",
 	"string.format":          "physical",

@@ -51,8 +51,8 @@ func (e encoder) checkKind(c *column, d connect.Data, text []byte) error {
 		}
 	case isRaw && c.reinterprets(text), c.isNetwork() && c.reinterprets(text):
 		return e.Tolerate(d.Schema, dbsink.ErrChanged, e.isKey, false)
-	case !e.IsCaptured && c.kind == "interval" && !isInteger && !isRaw && !c.reinterprets(text):
-		e.Count("coerced") // PostgreSQL takes a fraction for seconds
+	case e.TakesSeconds && !e.IsCaptured && c.kind == "interval" && !isInteger && !isRaw && !c.reinterprets(text):
+		e.Count("coerced")
 	case !e.IsCaptured && isTimeType(c.kind) && !isInteger && !isRaw:
 		return e.Tolerate(d.Schema, dbsink.ErrNoUnit, e.isKey, false)
 	case !e.IsCaptured, e.isPhysical:
