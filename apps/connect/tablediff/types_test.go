@@ -101,10 +101,17 @@ geometry | ST_GeomFromText('LINESTRING(0 0,1 1)', 3857) | ST_GeomFromText('LINES
 	mariaDBTypes = mysqlFamilyTypes + "uuid | uuid() | uuid()\ninet6 | '::1.2.3.4' | '::ffff:0.0.0.1'"
 )
 
-func TestSyncAndDiffOfEachType(t *testing.T) {
+func TestSyncAndDiffOfEachTypeOfPostgres(t *testing.T) {
+	testSources(t, map[string]string{"postgres": postgresTypes})
+}
+
+func TestSyncAndDiffOfEachTypeOfMySQL(t *testing.T) {
+	testSources(t, map[string]string{"mysql": mysqlTypes, "mariadb": mariaDBTypes})
+}
+
+func testSources(t *testing.T, sources map[string]string) {
 	all := map[string]server{"postgres": inPostgres(servers.StartPostgres(t)),
 		"mysql": inMySQL(servers.StartMySQL(t)), "mariadb": inMySQL(servers.StartMariaDB(t))}
-	sources := map[string]string{"postgres": postgresTypes, "mysql": mysqlTypes, "mariadb": mariaDBTypes}
 	for name, types := range sources {
 		t.Run(name, func(t *testing.T) {
 			from := all[name](t)
