@@ -38,7 +38,8 @@ type Copies interface {
 	ColumnType(c *tablesync.Column, shape *tablesync.Shape) string
 	// Create creates a table with its schema, unless it exists.
 	Create(ctx context.Context, name TableName, columns, comment string) error
-	Comment(ctx context.Context, t *Table) (string, error)
+	// Comment also reports whether the table still exists.
+	Comment(ctx context.Context, t *Table) (comment string, exists bool, err error)
 	// Identify shows whether a table was truncated or created anew.
 	Identify(ctx context.Context, t *Table) (Identity, error)
 	Layout(t *Table) Layout

@@ -44,8 +44,8 @@ func (c *syncCopy) describeLive(ctx context.Context) (*Table, string, error) {
 	if t == nil || err != nil {
 		return nil, "", err
 	}
-	comment, err := c.target.sql.Comment(ctx, t)
-	if err != nil {
+	comment, exists, err := c.target.sql.Comment(ctx, t)
+	if !exists || err != nil {
 		return nil, "", err
 	}
 	if !strings.Contains(comment, ownMark) {

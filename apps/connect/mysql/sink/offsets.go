@@ -208,8 +208,8 @@ var autoIncrement = regexp.MustCompile(` AUTO_INCREMENT=\d+`)
 // change that time too, so the definition belongs to the basis, and the time is read twice.
 func (o *offsetTable) Identify(ctx context.Context, t *dbsink.Table) (dbsink.Identity, error) {
 	created := func(name dbsink.TableName) string {
-		return "(SELECT create_time FROM information_schema.tables WHERE table_type <> 'VIEW' AND table_schema = " +
-			literal(name.Schema) + " AND table_name = " + literal(name.Table) + ")"
+		return "(SELECT create_time FROM information_schema.tables WHERE table_type <> 'VIEW' AND " +
+			isTable(name) + ")"
 	}
 	var found []mysql.Row
 	for _, sql := range []string{"SELECT " + created(t.Name), "SHOW CREATE TABLE " + t.SQL,

@@ -111,9 +111,9 @@ func (c copies) Create(ctx context.Context, name dbsink.TableName, columns, comm
 	return c.db.createTable(ctx, name, c.db.createSQL(name, columns)+" COMMENT = "+literal(comment))
 }
 
-func (c copies) Comment(ctx context.Context, t *dbsink.Table) (string, error) {
+func (c copies) Comment(ctx context.Context, t *dbsink.Table) (comment string, exists bool, err error) {
 	row, err := c.db.queryRow(ctx, "SELECT table_comment FROM information_schema.tables WHERE "+isTable(t.Name))
-	return row.Text(0), err
+	return row.Text(0), len(row) > 0, err
 }
 
 func (c copies) Identify(ctx context.Context, t *dbsink.Table) (dbsink.Identity, error) {

@@ -114,12 +114,13 @@ func (c copies) Create(ctx context.Context, name dbsink.TableName, columns, comm
 	return err
 }
 
-func (c copies) Comment(ctx context.Context, t *dbsink.Table) (string, error) {
-	rows, err := c.db.query(ctx, "SELECT obj_description(to_regclass($1), 'pg_class')", t.SQL)
-	if err != nil {
-		return "", err
+func (c copies) Comment(ctx context.Context, t *dbsink.Table) (comment string, exists bool, err error) {
+	rows, err := c.db.query(ctx, "SELECT obj_description(oid, 'pg_class') FROM pg_class WHERE oid = to_regclass($1)",
+		t.SQL)
+	if len(rows) == 0 {
+		return "", false, err
 	}
-	return rows[0][0], nil
+	return rows[0][0], true, err
 }
 
 func (c copies) Identify(ctx context.Context, t *dbsink.Table) (dbsink.Identity, error) {
