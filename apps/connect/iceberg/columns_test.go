@@ -24,7 +24,8 @@ func TestColumns(t *testing.T) {
 		"Dropped": testDroppedColumn, "HalfPairs": testHalfPairs, "Compacted": testWideningAfterCompaction,
 		"InexactKeys": testInexactKeys, "InfiniteDates": testInfiniteDates, "Unsigned": testUnsignedNumbers,
 		"FixedUnsigned": testUnsignedInFixedColumns, "InexactPatch": testInexactBesideUnchanged,
-		"Floats": testRetypedFloats, "FixedFloats": testFixedFloats, "Booleans": testBooleansAndIntegers,
+		"BytesAsText": testBytesInAStringColumn,
+		"Floats":      testRetypedFloats, "FixedFloats": testFixedFloats, "Booleans": testBooleansAndIntegers,
 		"KeyCase": testKeysInAnotherCase, "EarlierTexts": testEarlierRowsAsTexts,
 	} {
 		t.Run(name, func(t *testing.T) { test(newFixture(t, ice, strings.ToLower(name))) })

@@ -15,6 +15,12 @@ func testRetypedFloats(f *fixture) {
 	f.wantDetail("changed values", "")
 }
 
+func testBytesInAStringColumn(f *fixture) {
+	f.open().write(exactRecord(1, edge{`"string"`, `"x"`, ""})).write(exactRecord(2, edge{`"bytes"`, `"AQI="`, ""}))
+	f.want(`{"c0":"x","id":1}`, `{"c0":"AQI=","id":2}`)
+	f.wantDetail("changed values", "c0 (1: the bytes become Base64)")
+}
+
 func testFixedFloats(f *fixture) {
 	for i, setting := range []string{chosenTypes + "c0:double", evolveSetting + "=false",
 		"iceberg.tables.default-partition-by=c0", createPrefix + inferredProperty + "=false"} {

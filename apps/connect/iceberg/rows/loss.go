@@ -111,6 +111,9 @@ func (b *Builder) primitive(c *column, d connect.Data) (any, error) {
 	if err := b.accept(c, d, err); err != nil {
 		return nil, err
 	}
+	if kind == spec.String && !c.isChosen && isPlainBytes(d) {
+		b.changes = append(b.changes, Change{Column: c.path, Cause: "the bytes become Base64"})
+	}
 	if err := c.Type.Check(value); err != nil || kind == spec.String {
 		return value, err
 	}
@@ -149,6 +152,12 @@ func (b *Builder) compareForms(c *column, d connect.Data, value any) error {
 		}
 	}
 	return nil
+}
+
+func isPlainBytes(d connect.Data) bool {
+	_, hasBytes := d.Value.([]byte)
+	_, _, isDecimal := convert.Decimal(d)
+	return hasBytes && !isDecimal
 }
 
 // isCode reports whether a text is like the postal code 01234 or the phone number +4930123.

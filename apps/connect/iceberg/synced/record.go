@@ -21,7 +21,7 @@ const (
 // record ties a state to the rows that it stands for. A new table's record has only a topic.
 type record struct {
 	State tablesync.State `json:"state"`
-	// UUID tells the copy from a table that was created with the copy's properties.
+	// UUID distinguishes the copy from a table that was created with the copy's properties.
 	UUID string `json:"uuid,omitempty"`
 	// Commit is the snapshot that has stored the state.
 	Commit int64 `json:"commit,omitempty"`

@@ -41,7 +41,10 @@ const attributesSQL = `(SELECT json_agg(json_build_object('name', CASE WHEN atti
 	'isPrimary', attnum = ANY ((p.indkey::int2[])[:p.indnkeyatts - 1]),
 	'isIdentity', relreplident = 'f' OR attnum = ANY ((i.indkey::int2[])[:i.indnkeyatts - 1]),
 	'type', atttypid::int8, 'modifier', atttypmod,
-	'version', a.xmin::text, 'isFilled', atthasmissing OR relkind = 'p' AND atthasdef) ORDER BY attnum)
+	'version', a.xmin::text, 'isFilled', atthasmissing OR relkind = 'p' AND (atthasdef OR EXISTS (
+		WITH RECURSIVE below(id) AS (SELECT c.oid UNION ALL SELECT inhrelid FROM pg_inherits, below WHERE inhparent = id)
+		SELECT FROM below, pg_attribute b WHERE (b.attrelid, b.attname) = (id, a.attname) AND b.atthasmissing))
+	) ORDER BY attnum)
 	FROM pg_attribute a WHERE attrelid = c.oid AND attnum > 0)`
 
 // A column has two hashes in a layout, of its name and of its type.

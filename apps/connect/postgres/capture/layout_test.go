@@ -48,6 +48,17 @@ func testAlteredColumns(r *rig) {
 	r.expect(r.take(1), "added r {id:1} null {id:1,v:01,n:7,m:8}")
 }
 
+// testDefaultInPartitions adds a column as Django does. Only the partitions keep its value.
+func testDefaultInPartitions(r *rig) {
+	r.exec(`CREATE TABLE p (id int PRIMARY KEY) PARTITION BY LIST (id);
+		CREATE TABLE middle PARTITION OF p DEFAULT PARTITION BY LIST (id);
+		CREATE TABLE p1 PARTITION OF middle DEFAULT; INSERT INTO p VALUES (1)`)
+	r.start("table.include.list=public.p", "snapshot.added.defaults=true")
+	r.drain()
+	r.exec("ALTER TABLE p ADD n int DEFAULT 7; ALTER TABLE p ALTER n DROP DEFAULT")
+	r.expect(r.take(1), "p r {id:1} null {id:1,n:7}")
+}
+
 // testInterruptedReread deletes a row that the second reading of its table has not reached.
 func testInterruptedReread(r *rig) {
 	const rows = batchRecords + 2
