@@ -18,7 +18,8 @@ import (
 
 // database is a connection on which every wait has a timeout. One goroutine uses it at a time.
 type database struct {
-	conn *pgconn.PgConn
+	conn   *pgconn.PgConn
+	server *postgres.Server
 	// timeout is a little longer than the server's, whose error is clearer.
 	timeout time.Duration
 	options *dbsink.Options
@@ -42,7 +43,7 @@ func dial(ctx context.Context, server *postgres.Server, o *dbsink.Options) (dbsi
 	if err != nil {
 		return nil, server.Blame(err)
 	}
-	db := &database{conn: conn.PgConn(), options: o, timeout: o.Timeout + 5*time.Second}
+	db := &database{conn: conn.PgConn(), server: server, options: o, timeout: o.Timeout + 5*time.Second}
 	millis := o.Timeout.Milliseconds()
 	// The cost makes joins with a batch use the index. A scan of the table for each batch is slower.
 	_, err = db.exec(ctx, fmt.Sprintf("SET statement_timeout = %d; SET lock_timeout = %d; SET idle_in_transaction_session_timeout = %d; "+

@@ -1,12 +1,15 @@
 package sink
 
 import (
+	"bufio"
+	"cmp"
 	"context"
+	"io"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/troupe-broker/troupe/apps/connect/dbsink"
-	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 )
 
 // dependentsSQL returns a statement for each view, index and constraint of a column.
@@ -36,9 +39,6 @@ func (c copies) Replace(ctx context.Context, name dbsink.TableName, live, aside 
 	if live == nil {
 		return c.Alter(ctx, "ALTER TABLE "+aside.SQL+" RENAME TO "+quote(name.Table))
 	}
-	if err := c.checkSnapshots(ctx, aside); err != nil {
-		return err
-	}
 	old, next := live.Columns.(*table), aside.Columns.(*table)
 	clauses, err := c.columnClauses(ctx, old, next)
 	if err != nil {
@@ -52,23 +52,39 @@ func (c copies) Replace(ctx context.Context, name dbsink.TableName, live, aside 
 		}
 		clauses = slices.Concat(old.dropKeyClauses(), clauses, slices.Concat(rows...))
 	}
+	reader, err := dial(ctx, c.db.server, c.db.options)
+	if err != nil {
+		return err
+	}
+	defer reader.Close()
 	alter := "; ALTER TABLE " + live.SQL + " "
-	_, err = c.Exec(ctx, briefLock+"TRUNCATE "+old.only+alter+strings.Join(clauses, alter)+"; "+
-		dbsink.CopySQL(c, live, aside))
-	return err
+	// FREEZE needs the second TRUNCATE after a rewrite.
+	_, err = c.Exec(ctx, briefLock+"TRUNCATE "+old.only+alter+strings.Join(clauses, alter)+"; TRUNCATE "+old.only)
+	if err != nil {
+		return err
+	}
+	return c.copyFrozen(ctx, reader.(*database), live, aside)
 }
 
-// checkSnapshots waits for the transactions that are older than a generation. PostgreSQL shows them
-// a rewritten table as empty.
-func (c copies) checkSnapshots(ctx context.Context, aside *dbsink.Table) error {
-	rows, err := c.db.query(ctx, `SELECT pid FROM pg_stat_activity WHERE datname = current_database()
-		AND pid <> pg_backend_pid() AND usesysid IS NOT NULL AND application_name NOT LIKE 'troupe%'
-		AND coalesce(xact_start < now() - interval '100 ms', true)
-		AND age(backend_xmin) >= (SELECT age(xmin) FROM pg_class WHERE oid = to_regclass($1))`, aside.SQL)
-	if len(rows) > 0 {
-		return tablesync.Obstacle("it waits for the transaction of process " + rows[0][0] +
-			", which would see the altered table as empty")
+// copyFrozen fills a truncated table with rows that every snapshot sees. After an INSERT, older
+// transactions would see it as empty. Only COPY FROM can freeze, so another session reads the rows.
+func (c copies) copyFrozen(ctx context.Context, reader *database, to, from *dbsink.Table) error {
+	if err := (copies{reader}).Begin(ctx, 1); err != nil {
+		return err
 	}
+	columns := " (" + dbsink.JoinColumns(c, c.Layout(from).Columns) + ") "
+	rows, pipe := io.Pipe()
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	defer rows.Close()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	reading.Go(func() {
+		buffer := bufio.NewWriterSize(pipe, 64<<10)
+		_, err := reader.conn.CopyTo(ctx, buffer, "COPY "+from.SQL+columns+"TO STDOUT (FORMAT binary)")
+		pipe.CloseWithError(cmp.Or(err, buffer.Flush()))
+	})
+	_, err := c.db.conn.CopyFrom(ctx, rows, "COPY "+to.SQL+columns+"FROM STDIN (FORMAT binary, FREEZE)")
 	return err
 }
 
