@@ -32,7 +32,16 @@ var defaultsOf04 = map[string]string{
 	"snapshot.after.gaps":    "true",
 }
 
-// defaultsOf05 apply under any class name, in all editions before 0.6.
+// classesOf05 are the connectors whose defaults have changed in edition 0.6. A user's own connector
+// can have settings of the same names.
+var classesOf05 = []string{
+	"io.confluent.connect.jdbc.JdbcSinkConnector",
+	"io.debezium.connector.mysql.MySqlConnector",
+	"io.debezium.connector.postgresql.PostgresConnector",
+	"org.apache.iceberg.connect.IcebergSinkConnector",
+}
+
+// defaultsOf05 apply under any of their names, in all editions before 0.6.
 var defaultsOf05 = map[string]string{
 	"widen.columns":          "false",
 	"interval.seconds":       "true",
@@ -85,10 +94,11 @@ func OrdersKeysUnasked(settings map[string]string) bool {
 }
 
 // withKeptDefaults returns a connector's own settings with the defaults of the edition in settings.
-func withKeptDefaults(own []connect.Setting, settings map[string]string) []connect.Setting {
+func withKeptDefaults(class string, own []connect.Setting, settings map[string]string) []connect.Setting {
 	own = slices.Clone(own)
+	isEarlier := editionIn(settings) < state.Edition06 && slices.Contains(classesOf05, class)
 	for i, s := range own {
-		if value, differs := defaultsOf05[s.Name]; differs && editionIn(settings) < state.Edition06 {
+		if value, differs := defaultsOf05[s.Name]; differs && isEarlier {
 			own[i].Default = value
 		}
 	}
@@ -116,7 +126,7 @@ func (c *Catalog) DescribeEdition(settings map[string]string) string {
 	_, newestClass, _ := c.Resolve(WithEdition(settings, state.Edition06))
 	newest, release := newestClass.Adapt(connector.Settings), "0.5.0"
 	var pairs []string
-	for i, s := range java.Adapt(withKeptDefaults(connector.Settings, settings)) {
+	for i, s := range java.Adapt(withKeptDefaults(connector.Class, connector.Settings, settings)) {
 		if s.Default == newest[i].Default || settings[s.Name] != "" {
 			continue
 		}

@@ -60,9 +60,14 @@ func TestAnEditionChoosesDefaults(t *testing.T) {
 func TestEarlierEditionsKeepTheDefaultsOfShortNames(t *testing.T) {
 	own := []connect.Setting{{Name: "snapshot.altered.scope", Default: "all"},
 		{Name: "topic.collisions", Default: "fail"}}
-	catalog := &Catalog{Connectors: []*connect.Connector{{Class: "Own", Settings: own}}}
+	catalog := &Catalog{Connectors: []*connect.Connector{{Class: "Own", Settings: own},
+		{Class: classesOf05[1], Aliases: []string{"Short"}, Settings: own}}}
 	for edition, isKept := range map[state.Edition]bool{"0.3": true, "0.4": true, "0.5": true, "0.6": false} {
 		settings := WithEdition(map[string]string{"connector.class": "Own"}, edition)
+		if got := catalog.DescribeEdition(settings); got != "" {
+			t.Errorf("a user's connector in edition %s: %q", edition, got)
+		}
+		settings["connector.class"] = "Short"
 		got := catalog.DescribeEdition(settings)
 		if strings.Contains(got, "snapshot.altered.scope=values, topic.collisions=warn") != isKept ||
 			OrdersKeysUnasked(settings) == isKept {

@@ -60,7 +60,8 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 	if f.problems.add("", checkSize(settings)); len(f.problems) > 0 {
 		return nil, f.problems
 	}
-	own := append(withKeptDefaults(Settings(connector), settings), columnConverters(connector, settings)...)
+	own := withKeptDefaults(connector.Class, Settings(connector), settings)
+	own = append(own, columnConverters(connector, settings)...)
 	defined := java.Adapt(own)
 	used := f.sift("", defined, Unmarked(settings), func(name string) verdict {
 		return cmp.Or(judgeOfConnector(name, settings[name], IsSink(connector)),
