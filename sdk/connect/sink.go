@@ -79,6 +79,8 @@ type SinkTask struct {
 	// ReadBacklog visits the committed values of a topic after a group's offsets, such as the work
 	// that Java's sink has left unfinished. It fails if some have been deleted.
 	ReadBacklog func(ctx context.Context, topic, group string, visit func(value []byte) error) error
+	// LastHeaders returns the headers of the last committed record in the partition of a record.
+	LastHeaders func(ctx context.Context, since *Record) ([]Header, error)
 	// MissDelete is the report behind [SinkTask.Ignore].
 	MissDelete func(r *Record)
 	// OrderKeys is for a sink that keeps one row for each key, and comes before it replaces or deletes

@@ -156,7 +156,7 @@ var databaseTarget = map[string]func(*rig){
 	},
 	"restored copy": func(r *rig) {
 		r.awaitStatus(r.target.product, "items", "following")
-		time.Sleep(time.Second) // MySQL tells tables apart by the second of their creation
+		time.Sleep(time.Second) // MySQL identifies a table by the second of their creation
 		if r.target.isPostgres() {
 			r.target.run(r.t, "TRUNCATE items")
 		} else {
@@ -176,9 +176,16 @@ var databaseTarget = map[string]func(*rig){
 	"older transaction": func(r *rig) {
 		if r.target.isPostgres() {
 			r.target.run(r.t, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
-		} else {
-			r.target.run(r.t, "BEGIN; SELECT * FROM items")
+			r.source.run(r.t, "ALTER TABLE items ALTER b TYPE int USING a + 1, ADD d int")
+			wait.Equal(r.t, patience, "32", func() string { // the savepoint releases the lock
+				r.target.run(r.t, "SAVEPOINT s")
+				defer r.target.run(r.t, "ROLLBACK TO s")
+				rows, _ := r.target.query("SELECT sum(b) FROM items") // it is a text at first
+				return rows.String()
+			})
+			r.target.run(r.t, "COMMIT")
 		}
+		r.target.run(r.t, "BEGIN; SELECT * FROM items")
 		r.source.run(r.t, "ALTER TABLE items RENAME a TO c")
 		r.awaitStatus(r.target.product, "items", "blocked", "transaction")
 		r.expect("SELECT sum(a) FROM items", "30")
@@ -209,6 +216,16 @@ var databaseTarget = map[string]func(*rig){
 		r.source.run(r.t, "INSERT INTO items VALUES (3, 30), (4, 10)")
 		r.awaitStatus(r.target.product, "items", "stopped", `{"id":4}`, "by_a", "troupe table reread")
 		r.awaitOther()
+	},
+	"new sink after an exclusion": func(r *rig) {
+		r.Put("source", sourceSettings(r.source, "column.exclude.list=public.items.b")...)
+		wait.Equal(r.t, patience, "1|10", func() string { return r.target.run(r.t, "SELECT * FROM items WHERE id = 1") })
+		r.Put("late", sinkSettings(r.target, "name=late", "table.name.format=late_${source.table}")...)
+		r.awaitStatus("late", "items", "following")
+		r.expect("SELECT * FROM late_items ORDER BY id", "1|10, 2|20")
+		if r.target.isPostgres() { // it counts dropped columns too
+			r.expect("SELECT relnatts FROM pg_class WHERE relname = 'late_items'", "2")
+		}
 	},
 	"ordinary sink": func(r *rig) {
 		r.Put("plain", sinkSettings(r.target, "name=plain", "table.sync=false", "auto.create=true",

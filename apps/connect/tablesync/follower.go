@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -43,7 +42,7 @@ type note struct {
 type follower struct {
 	topic  string
 	target Target
-	log    *slog.Logger
+	task   *connect.SinkTask
 	probe  string
 	note   note
 
@@ -76,7 +75,7 @@ func (f *follower) void(cause string, isRefused bool) {
 	f.note.Void = latest
 	f.note.Cause = text.Clip(cause, 600)
 	f.note.IsRefused = isRefused
-	f.log.Warn("a synced table has to be read again", "topic", f.topic, "cause", f.note.Cause)
+	f.task.Log.Warn("a synced table has to be read again", "topic", f.topic, "cause", f.note.Cause)
 }
 
 func (f *follower) takeRecord(ctx context.Context, r *connect.Record) error {
@@ -109,6 +108,8 @@ func (f *follower) takeRecord(ctx context.Context, r *connect.Record) error {
 	case order == 0:
 		f.note.Linked = r.Checksum
 	case order < 0, at.Generation <= f.note.Void:
+	case m != nil && m.Kind == Begin && f.state.Generation == 0:
+		return f.beginCopy(ctx, r, m)
 	case m != nil && m.Kind == Begin, isLinked && at == Position{f.state.Generation, f.state.Sequence + 1}:
 		return f.applyRecord(ctx, r, m)
 	default:
@@ -121,6 +122,23 @@ const (
 	causeMissed = "its copy was dropped, emptied or restored, or the topic has lost records"
 	causeAhead  = "the target has records that the topic lacks"
 )
+
+// beginCopy begins a new copy with the topic's latest generation. Earlier ones can have values that
+// have been masked or excluded since.
+func (f *follower) beginCopy(ctx context.Context, r *connect.Record, m *Marker) error {
+	headers, err := f.task.LastHeaders(ctx, r)
+	if err != nil {
+		return fmt.Errorf("reading the end of %s: %w", f.topic, err)
+	}
+	last, _, _ := ReadMarks(&connect.Record{Headers: headers}) // a bad record is reported in its turn
+	if last.Generation <= f.seen.Generation {
+		return f.applyRecord(ctx, r, m)
+	}
+	f.note.Void = last.Generation - 1
+	f.note.Cause = "the sink skips to the latest generation"
+	f.note.IsRefused = false
+	return nil
+}
 
 // applyRecord applies the record at the position seen.
 func (f *follower) applyRecord(ctx context.Context, r *connect.Record, m *Marker) error {

@@ -148,7 +148,10 @@ func (w *world) runSink(records int) (err error) {
 	if w.sink == nil {
 		w.next = w.checkpoint.Next
 		w.sink, err = OpenSink(ctx, &connect.SinkTask{Checkpoints: maps.Clone(checkpoints),
-			Task:         connect.Task{Log: slog.New(slog.DiscardHandler), Report: func(_, s string) { w.status = s }},
+			Task: connect.Task{Log: slog.New(slog.DiscardHandler), Report: func(_, s string) { w.status = s }},
+			LastHeaders: func(context.Context, *connect.Record) ([]connect.Header, error) {
+				return w.log[len(w.log)-1].Headers, nil
+			},
 			PrepareTopic: func(context.Context, connect.NewTopic) error { return nil },
 			Publish: func(_ context.Context, _ connect.NewTopic, _, value []byte, _ []connect.Header) error {
 				w.requests = append(w.requests, Request{})
@@ -203,6 +206,23 @@ func TestSinkEndsEqualAfterAnyFault(t *testing.T) {
 		if !slices.Equal(w.copied.live, w.rows) || !strings.HasPrefix(w.status, "following") {
 			t.Fatalf("seed %d: %v of %d rows: %s", seed, w.copied.live, len(w.rows), w.status)
 		}
+	}
+}
+
+func TestANewCopySkipsEarlierGenerations(t *testing.T) {
+	const secret, masked = 7, 0
+	w := &world{t: t, random: rand.New(rand.NewPCG(0, 0)), rows: []int64{secret}}
+	w.copied.fails = func() bool { return false }
+	w.readAgain()
+	w.rows[0] = masked
+	w.readAgain()
+	for range w.log {
+		if err := w.runSink(1); err != nil || slices.Contains(w.copied.aside, secret) {
+			t.Fatalf("the target has %v: %v", w.copied.aside, err)
+		}
+	}
+	if !slices.Equal(w.copied.live, w.rows) || w.clock != 2 {
+		t.Errorf("readers see %v after %d readings", w.copied.live, w.clock)
 	}
 }
 

@@ -22,7 +22,7 @@ func (u *run) readBacklog(ctx context.Context, topic, group string, visit func([
 	if err != nil || len(spans) == 0 {
 		return err
 	}
-	return u.readSpans(ctx, topic, spans, visit)
+	return u.readSpans(ctx, topic, spans, func(r *kgo.Record) error { return visit(r.Value) })
 }
 
 // readTopic is the function ReadTopic of a source's task.
@@ -51,20 +51,47 @@ func (u *run) readTopic(ctx context.Context, topic string, from int64, visit fun
 	if from >= end {
 		return from, nil
 	}
-	return end, u.readSpans(ctx, topic, []logscan.Span{{Start: from, End: end}}, func(value []byte) error {
-		visit(value)
+	return end, u.readSpans(ctx, topic, []logscan.Span{{Start: from, End: end}}, func(r *kgo.Record) error {
+		visit(r.Value)
 		return nil
 	})
 }
 
-func (u *run) readSpans(ctx context.Context, topic string, spans []logscan.Span, visit func([]byte) error) error {
+// lastHeaders is the function LastHeaders of a sink's task. Markers and aborted records can end a
+// log, so it reads backwards in growing steps.
+func (u *run) lastHeaders(ctx context.Context, since *connect.Record) ([]connect.Header, error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
+	defer cancel()
+	p := since.From
+	ends, err := u.env.Cluster.Admin.ListCommittedOffsets(ctx, p.Topic)
+	err = cmp.Or(err, ends.Error())
+	var last *kgo.Record
+	for end, step := ends[p.Topic][p.Number].Offset, int64(4); err == nil && last == nil && end > since.Offset; step *= 8 {
+		span := logscan.Span{Partition: p.Number, Start: max(end-step, since.Offset), End: end}
+		err = u.readSpans(ctx, p.Topic, []logscan.Span{span}, func(r *kgo.Record) error {
+			last = r
+			return nil
+		})
+		end = span.Start
+	}
+	if last == nil {
+		return since.Headers, err
+	}
+	var headers []connect.Header
+	for _, h := range last.Headers {
+		headers = append(headers, connect.Header(h))
+	}
+	return headers, err
+}
+
+func (u *run) readSpans(ctx context.Context, topic string, spans []logscan.Span, visit func(*kgo.Record) error) error {
 	consumer, err := u.env.Cluster.NewKafka()
 	if err != nil {
 		return err
 	}
 	defer consumer.Close()
 	q := logscan.Request{Topic: topic, Spans: spans, Committed: true}
-	return logscan.Read(ctx, consumer, q, func(r *kgo.Record) error { return visit(r.Value) })
+	return logscan.Read(ctx, consumer, q, visit)
 }
 
 // findBacklog returns the bounds of the partitions in which a group lags.

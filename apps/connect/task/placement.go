@@ -1,6 +1,7 @@
 package task
 
 import (
+	"errors"
 	"hash/crc32"
 	"hash/fnv"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/apps/connect/convert"
+	"github.com/troupe-broker/troupe/apps/connect/plan"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -57,13 +59,20 @@ func (s *sinkRun) checkPlacement(in *kgo.Record, r *connect.Record, at *place) {
 	}
 }
 
-func (s *sinkRun) reportPlacement() {
+// judgePlacement comes before a flush. It stops the sink, unless key.order or an earlier edition
+// leaves moved keys to the user.
+func (s *sinkRun) judgePlacement() error {
 	found := &s.placement
 	if found.moved == "" || found.isReported || !s.replacesRows {
-		return
+		return nil
+	}
+	finding := found.moved + " is compacted, and has old keys outside their usual partitions: " +
+		"if it has got more partitions, rows that were deleted since can be back, so "
+	if s.ordersUnasked && s.plan.Config.Text(plan.KeyOrderSetting) == "" {
+		return errors.New(finding + "fill a new topic from the source, or set key.order=true to go on")
 	}
 	found.isReported = true
 	s.log.Warn("a compacted topic seems to have grown, so deleted rows can be back", "topic", found.moved)
-	s.report.setDetail("deleted rows", found.moved+" is compacted, and has old keys outside their usual partitions: "+
-		"if it has got more partitions, rows that were deleted since can be back, so compare the copy with its source")
+	s.report.setDetail("deleted rows", finding+"compare the copy with its source")
+	return nil
 }

@@ -86,6 +86,7 @@ func runSink(u *run) (err error) {
 	t.OtherSinks = s.otherSinks
 	t.OffsetsGroup = u.plan.Group
 	t.ReadBacklog = u.readBacklog
+	t.LastHeaders = u.lastHeaders
 	t.MayBeAhead = s.hasSetback()
 	for name, topic := range s.topics {
 		t.Partitions[name] = topic.Partitions
@@ -347,6 +348,9 @@ func isSyncMarker(in *kgo.Record) bool {
 }
 
 func (s *sinkRun) flush() error {
+	if err := s.judgePlacement(); err != nil {
+		return err
+	}
 	if err := s.noteEnds(); err != nil {
 		return err
 	}
@@ -361,7 +365,6 @@ func (s *sinkRun) flush() error {
 	if s.unflushed > 0 && s.hasAdvanced && s.ending == nil {
 		s.worked()
 	}
-	s.reportPlacement()
 	if count := s.plan.CutTimes(); count > 0 {
 		s.report.setDetail("cut times", fmt.Sprint(count, ": the converter has dropped digits of their seconds"))
 	}

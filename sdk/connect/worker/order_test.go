@@ -197,7 +197,7 @@ func TestASinkOfEdition05WaitsForNoOtherPartition(t *testing.T) {
 	}
 }
 
-func TestOldKeysOfAGrownCompactedTopicAreReported(t *testing.T) {
+func TestOldKeysOfAGrownCompactedTopicStopASink(t *testing.T) {
 	for _, before := range []int{2, 3} {
 		t.Run(strconv.Itoa(before), func(t *testing.T) {
 			s := startKeyedStore(t, before)
@@ -214,6 +214,10 @@ func TestOldKeysOfAGrownCompactedTopicAreReported(t *testing.T) {
 				s.grow(3)
 			}
 			s.run()
+			if before < 3 {
+				s.AwaitError("out", "key.order=true")
+				s.run("key.order=true")
+			}
 			s.Await("the commit", func() bool {
 				tasks := s.Status("out").Tasks
 				return len(tasks) > 0 && tasks[0].Records == 20

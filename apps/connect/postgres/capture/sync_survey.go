@@ -151,6 +151,11 @@ func (s *syncer) migrate(ctx context.Context, f *followed, old syncFacts, end pg
 			changes = append(changes, f.table.Fill(shape, i, fill))
 		}
 	}
+	for _, c := range f.facts.Columns { // a new copy would get their earlier values from this generation
+		if !c.IsDropped && f.Shape.Column(c.Name) != nil && shape.Column(c.Name) == nil {
+			changes = append(changes, core.ValuesChanged.Because(c.Name+" is excluded now"))
+		}
+	}
 	if s.cursors[f] != nil && !slices.Equal(old.Columns, f.facts.Columns) {
 		changes = append(changes, core.NotUnderstood.Because("it was altered while it was read"))
 	}
