@@ -106,7 +106,7 @@ func TestSyncCommand(t *testing.T) {
 	server := servers.StartPostgres(t)
 	for name, test := range map[string]func(*syncUser){"refusals": testSyncRefusals, "folder": testSyncInAFolder,
 		"brokers": testSyncOnACluster, "workers": testSyncOnWorkers, "lake": testSyncIntoALake,
-		"mysql": testSyncOfMySQL, "large": testSyncOfLargeRows} {
+		"mysql": testSyncOfMySQL, "large": testSyncOfLargeRows, "origin": testSyncFromAnotherSource} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(newSyncUser(t, server, name))
@@ -175,6 +175,25 @@ func testSyncInAFolder(u *syncUser) {
 	u.expectNoTraces()
 	u.awaitEqual()
 	u.expect(1, "belongs to the sync folder-", u.sync("--name", "second")...)
+}
+
+func testSyncFromAnotherSource(u *syncUser) {
+	first, other := u.source, newSyncUser(u.T, servers.StartPostgres(u.T), u.name)
+	other.inSource("UPDATE orders SET item = 'rice'")
+	for name, place := range map[string]string{"here": "--dir=state", "there": "-b=" + broker.Serve(u.T, nil)} {
+		flags := []string{"--new-source", "--name", name, "--until-idle", "1s", place}
+		u.source = first
+		u.expect(0, allFollowing, u.sync(flags[1:]...)...)
+		u.source = other.source
+		u.expect(1, "another source.*--new-source", u.sync(flags[1:]...)...)
+		u.awaitEqual()
+		u.expect(0, allFollowing, u.sync(flags...)...)
+		u.expect(0, allFollowing, u.sync(flags[1:]...)...)
+		u.expect(0, "", "table", "diff", u.source, u.target)
+		u.source = first
+		u.expect(1, "another source", u.sync(flags[1:]...)...)
+		u.inTarget("DROP TABLE orders")
+	}
 }
 
 func testSyncOfLargeRows(u *syncUser) {

@@ -153,6 +153,9 @@ func (s *syncCommand) checkCopies(ctx context.Context, sink *plan.Plan, names []
 			other, _, _ := strings.Cut(strings.TrimPrefix(stored.Topic, syncName("").prefix()), ".")
 			err = tablesync.Refuse("its copy belongs to the sync %s: give that as --name, or drop the copy", other)
 		}
+		if err == nil && stored.Topic != "" {
+			err = s.checkOrigin()
+		}
 		if err == nil {
 			continue
 		}

@@ -56,11 +56,17 @@ func (s *syncCommand) runOnCluster(ctx context.Context, cluster *state.Cluster) 
 	if s.removes {
 		return s.removeFromCluster(ctx, cluster, topics)
 	}
-	held, err := s.admit(ctx, len(topics) == 0)
+	s.doubtsSource = s.pipeline.hasChosenName() && !slices.Contains(topics, s.pipeline.originTopic())
+	held, err := s.admit(ctx, len(topics) == 0 || s.doubtsSource)
 	if err != nil {
 		return err
 	}
 	defer held.release()
+	if s.doubtsSource {
+		if err := s.pipeline.storeOrigin(ctx, cluster, topics); err != nil {
+			return err
+		}
+	}
 	seeds, _ := cluster.Kafka.OptValue(kgo.SeedBrokers).([]string)
 	return s.runConnectors(ctx, cluster, "on the cluster at "+strings.Join(seeds, ","), nil)
 }

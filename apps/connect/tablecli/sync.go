@@ -26,6 +26,7 @@ type syncCommand struct {
 	place
 	addresses       tableaddress.Flags
 	prints, removes bool
+	isNewSource     bool
 	untilIdle       time.Duration
 	logLevel        string
 
@@ -35,6 +36,8 @@ type syncCommand struct {
 	env *task.Environment
 	// expected counts the tables that the checks have found in the source.
 	expected int
+	// doubtsSource is set unless the name or the state shows that the last run had the same source.
+	doubtsSource bool
 }
 
 // Sync returns the command "sync".
@@ -62,6 +65,7 @@ A PostgreSQL source retains WAL while the sync is stopped. When you are done, ru
 	s.addresses.Add(f)
 	f.BoolVar(&s.prints, "print", false, "only print the two connectors, for connect run, connect create or apply")
 	f.BoolVar(&s.removes, "remove", false, "remove the sync's slot, publication and state; the copies stay")
+	f.BoolVar(&s.isNewSource, "new-source", false, "with --name: let another SOURCE than before replace the copies")
 	f.Var(when.Flag(&s.untilIdle, 0), "until-idle", "end once all tables are copied, and none has changed for this long")
 	f.StringVar(&s.logLevel, "log-level", "error", "the least `level` of the log's lines: debug, info, warn or error")
 	return c
