@@ -4,11 +4,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/disk/plan"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/journal"
-	"github.com/troupe-broker/troupe/persistence/logsync"
 )
 
 // checkpoint syncs the files whose latest appends are durable only in the journal, a few at a time.
@@ -23,7 +21,7 @@ type checkpoint struct {
 	urgent bool
 	// groupFiles is how many files it syncs at once.
 	groupFiles int
-	// waitsForRound is set while the running round syncs the files that are left in the queue.
+	// waitsForRound is set while direct rounds sync the files that are left in the queue.
 	waitsForRound bool
 	// writingMarkers is set while the sync markers of a shutdown are written.
 	writingMarkers bool
@@ -38,9 +36,8 @@ type checkpoint struct {
 	// queue are the partitions that are still to be synced, flushing those that are being synced.
 	queue    []*partitionState
 	flushing []*partitionState
-	// files are the files that are being synced, each once; fileIndex finds them.
-	files     []logsync.Syncer
-	fileIndex map[logsync.Syncer]int
+	// files are those that are being synced.
+	files fileSet
 	// recycleBefore is the first journal round that is still needed. Files before it are freed as
 	// soon as the journal is idle; 0 if there are none.
 	recycleBefore uint64
@@ -108,9 +105,6 @@ func (d *Disk) checkpointIfDue(c stage.Context) {
 	}
 }
 
-// idle reports whether no commit is pending, held or running.
-func (d *Disk) idle() bool { return !d.round.running && len(d.pending) == 0 && len(d.held) == 0 }
-
 func (d *Disk) beginCheckpoint(c stage.Context) {
 	cp := &d.checkpoint
 	if cp.running || d.journal == nil || d.closed {
@@ -151,7 +145,7 @@ func (d *Disk) flushNext(c stage.Context) {
 	d.selectFlush()
 	switch {
 	case len(cp.flushing) > 0:
-		files, parallel, began := cp.files, cp.groupFiles, c.Now()
+		files, parallel, began := cp.files.list, cp.groupFiles, c.Now()
 		c.Offload(d.expectedTime(len(files), 0, 0), func() any {
 			return &flushDone{errs: journal.SyncAll(files, parallel), began: began}
 		})
@@ -162,20 +156,19 @@ func (d *Disk) flushNext(c stage.Context) {
 	}
 }
 
-// selectFlush takes partitions from the queue. It leaves those that the running round syncs itself.
+// selectFlush takes partitions from the queue. It leaves those that a direct round syncs.
 // A partition that was synced directly meanwhile needs nothing of the journal and is done.
 // Otherwise no checkpoint would end while every round syncs all files.
 func (d *Disk) selectFlush() {
 	cp := &d.checkpoint
 	cp.flushing = cp.flushing[:0]
-	cp.files = cp.files[:0]
-	cp.fileIndex = map[logsync.Syncer]int{}
+	cp.files = fileSet{}
 	var busy []*partitionState
-	for len(cp.queue) > 0 && len(cp.files) < cp.groupFiles {
+	for len(cp.queue) > 0 && len(cp.files.list) < cp.groupFiles {
 		p := cp.queue[0]
 		cp.queue = cp.queue[1:]
 		switch {
-		case d.syncedByRound(p):
+		case p.isSyncedByRound():
 			if p.firstNeeded() > 0 {
 				busy = append(busy, p)
 			}
@@ -190,23 +183,12 @@ func (d *Disk) selectFlush() {
 func (d *Disk) addFlush(p *partitionState) {
 	cp := &d.checkpoint
 	p.beginFlush()
-	if d.round.running && p.round == d.round.number && p.inJournal {
+	if p.step == inJournalRound {
 		// These entries were written after the flush began.
 		p.flush.since = p.marker.lastRound
 	}
 	cp.flushing = append(cp.flushing, p)
-	for _, f := range p.flush.files {
-		if _, ok := cp.fileIndex[f]; !ok {
-			cp.fileIndex[f] = len(cp.files)
-			cp.files = append(cp.files, f)
-		}
-	}
-}
-
-// syncedByRound reports whether the running round may sync the partition's files. That includes a
-// partition whose journal write has failed.
-func (d *Disk) syncedByRound(p *partitionState) bool {
-	return d.round.running && p.round == d.round.number && p.way == plan.Direct
+	cp.files.add(p.flush.files)
 }
 
 // flushDone records the synced files. The next handful follows after a pause as long as these syncs
@@ -216,16 +198,16 @@ func (d *Disk) flushDone(c stage.Context, m *flushDone) {
 	cp := &d.checkpoint
 	for _, p := range cp.flushing {
 		d.finishFlush(c, p, m.errs)
+		d.direct.offer(p)
 	}
 	cp.flushing = cp.flushing[:0]
-	d.releaseHeld()
 	d.recoverWaiting(c)
 	if pause := min(c.Now().Sub(m.began), syncTurn); len(cp.queue) > 0 && !cp.urgent {
 		c.After(pause, &flushNext{})
 	} else {
 		d.flushNext(c)
 	}
-	d.startRound(c)
+	d.startRounds(c)
 }
 
 // finishFlush records the result of one partition's syncs.
@@ -236,14 +218,8 @@ func (d *Disk) finishFlush(c stage.Context, p *partitionState, errs []error) {
 	if invalid {
 		return
 	}
-	var all []error
-	for _, f := range files {
-		if errs != nil {
-			all = append(all, errs[d.checkpoint.fileIndex[f]])
-		}
-	}
-	if err := errors.Join(all...); err != nil {
-		if d.round.running && p.round == d.round.number && !p.held {
+	if err := d.checkpoint.files.joinErrors(files, errs); err != nil {
+		if p.step == inJournalRound {
 			// The journal's write may still read the partition's batches. SyncFailed gives their
 			// memory back, so it is sent when the round is over.
 			p.err = errors.Join(p.err, err)
@@ -289,7 +265,7 @@ func (d *Disk) saveCheckpoint(c stage.Context) {
 // later write would carry them, and the next start would replay the journal's entries for these
 // files.
 func (d *Disk) shutdownMarkers() (markers []journal.Entry) {
-	if d.shutdownCaller.IsZero() || d.round.running {
+	if d.shutdownCaller.IsZero() || !d.idle() {
 		return nil
 	}
 	room := d.journalRoom()

@@ -126,6 +126,8 @@ func TestNothingAcknowledgedIsLost(t *testing.T) {
 				w.fake.runAll(true)
 				w.read()
 			},
+			"answers": func(*rapid.T) { w.awaitAnswers() },
+			"bulk":    func(t *rapid.T) { w.fake.Instance.(*Disk).opts.BulkBytes = 1 << rapid.IntRange(10, 18).Draw(t, "bits") },
 			"prefer":  func(t *rapid.T) { w.prefer(rapid.Bool().Draw(t, "journal")) },
 			"restart": func(t *rapid.T) { w.restart(one(t)) },
 			"fail": func(t *rapid.T) {
@@ -144,7 +146,8 @@ func TestNothingAcknowledgedIsLost(t *testing.T) {
 func newWorld(t tester, seed uint64) *world {
 	w := &world{t: t, chance: rand.New(rand.NewPCG(seed, 0)), files: vfs.Memory(vfs.MemoryOptions{})}
 	for i := range 3 {
-		w.replicas = append(w.replicas, &replica{id: message.PartitionID{Topic: message.TopicID{9}, Index: int32(i)}, path: fmt.Sprintf("log%d", i), cut: -1})
+		id := message.PartitionID{Topic: message.TopicID{9, byte(i / 2)}, Index: int32(i)}
+		w.replicas = append(w.replicas, &replica{id: id, path: fmt.Sprintf("log%d", i), cut: -1})
 	}
 	w.boot()
 	return w
@@ -394,6 +397,19 @@ func (w *world) drain() {
 	for len(w.fake.Inbox)+len(w.fake.Work)+len(w.fake.Sent) > 0 {
 		w.fake.runAll(false)
 		w.read()
+	}
+}
+
+// awaitAnswers fails if a commit needs a timer or a further commit to be answered.
+func (w *world) awaitAnswers() {
+	w.drain()
+	for _, r := range w.replicas {
+		if len(r.sent) > 0 || r.down {
+			w.t.Fatalf("%s: %d commits were not answered", r.path, len(r.sent))
+		}
+	}
+	if !w.fake.Instance.(*Disk).idle() {
+		w.t.Fatal("the disk is not idle")
 	}
 }
 

@@ -10,7 +10,6 @@ package disk
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/disk/plan"
@@ -79,8 +78,9 @@ func setDefault[T comparable](v *T, d T) {
 
 // Disk is the group commit of one data directory.
 //
-//	Commit ─▶ pending ─▶ plan ─▶ journal or files (offload) ─▶ Synced, SyncFailed
-//	                                └▶ checkpoint syncs the files ─▶ journal file is reused
+//	Commit ─┬▶ pending ─▶ plan ─▶ journal round ─▶ Synced; a checkpoint syncs the files later
+//	        │              ▼           ▲ markers, truncations, log starts
+//	        └─ bulk ─────▶ direct rounds ────────▶ Synced
 type Disk struct {
 	opts Options
 	plan *plan.Plan
@@ -104,14 +104,13 @@ type Disk struct {
 	// order has the same partitions as the map, in a reproducible order.
 	order []*partitionState
 
-	// pending are the commits for the next round.
-	pending []*message.Commit
-	// held are commits of partitions that a checkpoint is syncing and that cannot go through the
-	// journal.
-	held []*message.Commit
-	// joining are the commits that a new round takes over. Its memory is reused for pending.
-	joining []*message.Commit
-	round   round
+	// pending has the partition of each commit that may go through the journal, in their order of
+	// arrival. It can have more, since a direct round takes all commits of a partition.
+	pending []*partitionState
+	// synced has the partitions at the step awaitsJournal.
+	synced []*partitionState
+	round  round
+	direct directRounds
 	// diskFullUntil is when batches may go through the journal again after the disk was full.
 	diskFullUntil time.Time
 	// nextRound is the sequence of the journal's next round, and journalUsed the number of bytes in
@@ -175,6 +174,7 @@ func New(o Options) func() stage.Actor {
 		}
 		first = &Disk{opts: o, plan: plan.New(o.Parallel), stats: stats{spans: o.Spans}, partitions: map[message.PartitionID]*partitionState{}}
 		first.pace.Interval = o.RoundInterval
+		first.direct.queues = map[message.TopicID][]*partitionState{}
 		return first
 	}
 }
@@ -306,10 +306,7 @@ func (d *Disk) journalOpened(c stage.Context, m *journalOpened) {
 	if m.err != nil {
 		d.openErr = m.err
 		c.Log().Error("journal cannot be read; no partition is opened", "err", m.err)
-		for _, commit := range d.pending {
-			d.refuseCommit(c, commit)
-		}
-		d.pending = nil
+		d.failCommits(c, m.err)
 	} else {
 		d.journal = m.journal
 		d.sweeper.tails = vfs.KeepTails(c.FS(), d.opts.Tails)
@@ -325,7 +322,7 @@ func (d *Disk) journalOpened(c stage.Context, m *journalOpened) {
 		d.forgetDeleted(c, d.startedPartitions)
 	}
 	d.scheduleCheckpoint(c)
-	d.startRound(c)
+	d.startRounds(c)
 	if !d.shutdownCaller.IsZero() {
 		d.continueShutdown(c)
 	}
@@ -377,9 +374,6 @@ func (d *Disk) forgetPartition(id message.PartitionID) {
 	p.fail()
 	p.toReplay = nil
 	p.since = 0
-	ofPartition := func(m *message.Commit) bool { return m.Partition == id }
-	d.pending = slices.DeleteFunc(d.pending, ofPartition)
-	d.held = slices.DeleteFunc(d.held, ofPartition)
 }
 
 // removePartition removes a partition from the map and the list.
@@ -403,7 +397,8 @@ func (d *Disk) forgetDeleted(c stage.Context, m *message.PartitionsStarted) {
 	var gone []message.PartitionID
 	for _, p := range d.order {
 		id := p.checkpoint.Partition
-		if !p.deleted && !p.recoverRequested && p.incarnation == 0 && !known[id] && id != message.MetadataLog {
+		hasReplica := p.recoverRequested || p.incarnation != 0 || len(p.commits) > 0
+		if !p.deleted && !hasReplica && !known[id] && id != message.MetadataLog {
 			gone = append(gone, id)
 		}
 	}

@@ -36,28 +36,24 @@ func (f *failedDisk) Receive(c stage.Context) {
 	}
 }
 
-// failPending sends one SyncFailed to each replica that has commits with the failed actor.
+// failPending answers the commits of the failed actor.
 func (f *failedDisk) failPending(c stage.Context) {
 	d := f.failed
 	c.Log().Error("disk actor has failed and nothing more is made durable; start the node again", "err", errDiskFailed)
-	type instance struct {
-		partition   message.PartitionID
-		incarnation uint64
-	}
-	notified := map[instance]bool{}
-	for _, commits := range [][]*message.Commit{d.pending, d.held, d.joining, d.round.commits} {
-		for _, m := range commits {
-			if m != nil && !notified[instance{m.Partition, m.Incarnation}] {
-				notified[instance{m.Partition, m.Incarnation}] = true
-				c.Send(replicaAddress(c, m.Partition), &message.SyncFailed{Incarnation: m.Incarnation, Err: errDiskFailed})
-			}
-		}
-	}
+	d.failCommits(c, errDiskFailed)
 	s := d.stats.Stats
 	s.ActorFailed = true
 	c.Publish(&s)
-	d.pending = nil
-	d.held = nil
-	d.joining = nil
-	d.round.commits = nil
+}
+
+// failCommits sends one SyncFailed to each incarnation that has commits, once no round can follow.
+func (d *Disk) failCommits(c stage.Context, err error) {
+	for _, p := range d.order {
+		for i, m := range p.commits {
+			if i == 0 || m.Incarnation != p.commits[i-1].Incarnation {
+				c.Send(p.replica, &message.SyncFailed{Incarnation: m.Incarnation, Err: err})
+			}
+		}
+		p.commits = nil
+	}
 }

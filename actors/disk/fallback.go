@@ -2,6 +2,7 @@ package disk
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/disk/plan"
@@ -21,62 +22,56 @@ func (d *Disk) journalRoom() int64 {
 	return d.journal.Room() - d.round.reservedBytes
 }
 
-// fallBack syncs the files of the partitions whose journal write failed, where that is possible. It
-// does not repeat a failed sync: these are other files.
+// fallBack follows a failed write of the journal. Each partition of the round gets the error, or
+// has its files synced instead. That repeats no failed sync: these are other files.
 //
 // A replay may still find the failed round, unless the disk was just full. So these partitions need
 // a sync marker from now on.
-func (d *Disk) fallBack(c stage.Context) {
-	r := &d.round
-	full := errors.Is(r.journalErr, vfs.ErrDiskFull)
-	if full && d.hasBatches() {
-		d.requeueDiskFull(c)
+func (d *Disk) fallBack(c stage.Context, err error, needsSpace bool) {
+	if !errors.Is(err, vfs.ErrReserved) { // the reserve is no fault of the disk
+		d.stats.JournalErrors++
+		c.Log().Error("journal could not be written; its partitions are synced directly where that is possible",
+			"err", err)
+	}
+	if needsSpace {
+		d.requeueDiskFull(c.Now())
 		return
 	}
-	r.fallingBack = true
-	r.markersAfterSync = false
-	r.files = r.files[:0]
-	r.directBytes = 0
-	clear(r.fileIndex)
-	for _, p := range r.partitions {
-		if !p.inJournal {
-			continue
+	for _, p := range d.round.partitions {
+		needsJournal := p.way == plan.Direct || p.marker.needed || p.ownEntries > 0
+		p.marker.needed = p.marker.needed || !errors.Is(err, vfs.ErrDiskFull)
+		if needsJournal || p.hasFailed() {
+			p.err = errors.Join(p.err, err)
+		} else {
+			d.requeueForSync(p)
 		}
-		contradicts := p.marker.needed || p.truncateTo >= 0
-		p.marker.needed = p.marker.needed || !full
-		if p.way == plan.Direct || contradicts || p.flush.files != nil || p.newLogStart > p.checkpoint.LogStart {
-			p.err = errors.Join(p.err, r.journalErr)
-			continue
-		}
-		p.way = plan.Direct
-		d.addFiles(p)
-		p.markerAfterSync = false
-		r.markersAfterSync = false
 	}
-	if len(r.files) > 0 {
-		d.syncFiles(c)
-		return
-	}
-	d.finishRound(c)
 }
 
-// hasBatches reports whether the journal write has batches.
-func (d *Disk) hasBatches() bool {
-	for i := range d.round.entries {
-		if d.round.entries[i].Kind == journal.Batch {
-			return true
-		}
-	}
-	return false
+func (r *round) hasBatches() bool {
+	return slices.ContainsFunc(r.entries, func(e journal.Entry) bool { return e.Kind == journal.Batch })
 }
 
-// requeueDiskFull takes the entries out of the round for which the journal had no room. Nothing of
-// them was written. Their commits join the next round: it syncs batches in their own files, and
-// entries that must be in the journal use the reserve. A checkpoint may free space meanwhile.
-func (d *Disk) requeueDiskFull(c stage.Context) {
-	d.diskFullUntil = c.Now().Add(diskFullPause)
-	d.pending = append(d.removeFromRound(func(p *partitionState) bool { return p.inJournal && p.err == nil }), d.pending...)
-	d.dropMarkers()
-	d.finishRound(c)
-	d.beginCheckpoint(c)
+// requeueDiskFull takes back a round for which the journal had no room. Nothing of it was written.
+// Its batches are synced in their own files, and entries that must be in the journal use the
+// reserve in a later round. A checkpoint may free space meanwhile.
+func (d *Disk) requeueDiskFull(now time.Time) {
+	d.diskFullUntil = now.Add(diskFullPause)
+	for _, p := range d.round.markerOwners {
+		if p.marker.pending {
+			d.queueMarker(p)
+		}
+	}
+	for _, p := range d.round.partitions {
+		switch {
+		case p.hasFailed():
+		case p.bytes > 0, p.way == plan.Direct, p.mustSync:
+			d.requeueForSync(p)
+		default:
+			for range p.taken {
+				d.pending = append(d.pending, p)
+			}
+			p.leaveRound()
+		}
+	}
 }

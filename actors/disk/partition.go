@@ -2,6 +2,7 @@ package disk
 
 import (
 	"slices"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/disk/plan"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -58,8 +59,12 @@ type partitionState struct {
 	// failedIncarnation is the incarnation that was sent SyncFailed.
 	failedIncarnation uint64
 
-	// held is set while the partition's commits wait for the flush to end.
-	held bool
+	// commits have no answer yet. The oldest is first.
+	commits []*message.Commit
+	// laterBytes is the size of the entries for those batches among them that are in no round.
+	laterBytes int64
+	// mustSync is set if the commits that are in no round need a direct round.
+	mustSync bool
 
 	partitionRound
 }
@@ -106,65 +111,87 @@ type partitionFlush struct {
 
 // partitionRound is a partition's part of one round.
 type partitionRound struct {
-	round uint64
+	step  step
+	began time.Time
 	way   plan.Way
-	// requiredWay is the only way that is possible, or plan.Either.
-	requiredWay plan.Way
-	bytes       int64
-	// laterBytes is the size of the batches that wait for later rounds.
-	laterBytes int64
-	commits    int
+	// taken is the number of commits in the round, and answers that of the latest incarnation's.
+	taken, answers int
+	bytes          int64
+	// ownEntries counts the truncations and log starts, which go to the journal in either way.
+	ownEntries int64
 	roundEnd   int64
 	// truncateTo is the lowest offset that the round truncates to; -1 if there is none.
 	truncateTo int64
-	// markerAfterSync is set when a sync marker must follow the direct sync.
+	// markerAfterSync is set when the journal's round has a marker of the direct sync.
 	markerAfterSync bool
-	// inJournal is set when the partition has entries in the round's journal write.
-	inJournal bool
-	err       error
-	// filesSynced is set when the result of the direct sync is known.
-	filesSynced bool
+	err             error
 }
 
-// joinRound adds the partition to a round.
-func (p *partitionState) joinRound(round uint64) {
-	p.partitionRound = partitionRound{round: round, truncateTo: -1}
-	if p.maybeUnsynced {
-		p.requiredWay = plan.Direct
-	}
-	p.newLogStart = p.checkpoint.LogStart
+// isSyncedByRound reports whether a direct round is about to sync the partition's files, or its
+// commits have no answer yet.
+func (p *partitionRound) isSyncedByRound() bool {
+	return p.step == awaitsSync || (p.step != outsideRounds && p.way == plan.Direct)
 }
 
-// addCommit adds one commit to the partition's part of the round.
+// addCommit adds a commit to those that wait for a round.
 func (p *partitionState) addCommit(m *message.Commit) {
-	for _, f := range m.Files {
-		p.addFile(f)
+	p.commits = append(p.commits, m)
+	if m.Batch != nil {
+		p.laterBytes += journal.EntryBytes(len(m.Batch))
+	} else if len(m.Files) > 0 || (!m.MoveLogStart && !m.Truncate) {
+		p.mustSync = true
 	}
 	if p.deleted { // a sync marker follows the first sync
 		p.deleted = false
-		p.requiredWay = plan.Direct
+		p.mustSync = true
+	}
+}
+
+// joinRound adds the partition to a round, without commits yet.
+func (p *partitionState) joinRound(s step, now time.Time) {
+	p.partitionRound = partitionRound{step: s, began: now, truncateTo: -1}
+	p.newLogStart = p.checkpoint.LogStart
+	if p.rewriteLogStart {
+		p.ownEntries++
+	}
+}
+
+// leaveRound makes the commits of the round wait again.
+func (p *partitionState) leaveRound() {
+	p.step = outsideRounds
+	p.taken = 0
+	p.laterBytes += p.bytes
+}
+
+// takeCommit moves the oldest waiting commit into the round.
+func (p *partitionState) takeCommit() *message.Commit {
+	m := p.commits[p.taken]
+	p.taken++
+	for _, f := range m.Files {
+		p.addFile(f)
 	}
 	if p.incarnation != m.Incarnation { // a restarted replica counts its commits from zero
 		p.incarnation = m.Incarnation
-		p.commits = 0
+		p.answers = 0
 	}
-	p.commits++
+	p.answers++
 	p.roundEnd = m.LogEnd
-	switch {
-	case m.Batch != nil:
+	if m.Batch != nil {
 		p.bytes += journal.EntryBytes(len(m.Batch))
-	case len(m.Files) > 0 || !m.MoveLogStart && !m.Truncate:
-		p.requiredWay = plan.Direct
+		p.laterBytes -= journal.EntryBytes(len(m.Batch))
 	}
 	if m.Truncate && (p.truncateTo < 0 || m.LogEnd < p.truncateTo) {
 		p.truncateTo = m.LogEnd
 	}
 	if m.Truncate {
+		p.ownEntries++
 		p.newLogStart = min(p.newLogStart, m.LogEnd)
 	}
 	if m.MoveLogStart {
+		p.ownEntries++
 		p.newLogStart = max(p.newLogStart, m.BaseOffset)
 	}
+	return m
 }
 
 // addFile adds a file to those that have to be synced.
@@ -195,10 +222,20 @@ func (p *partitionState) firstNeeded() uint64 {
 	return p.since
 }
 
+// roundIsDurable applies the round's end, log start and truncation.
+func (p *partitionState) roundIsDurable() {
+	p.checkpoint.LogStart = p.newLogStart
+	if p.truncateTo >= 0 { // only the log below the truncation is known to be whole
+		p.checkpoint.RecoveryPoint = min(p.checkpoint.RecoveryPoint, p.truncateTo)
+		p.flush.end = min(p.flush.end, p.truncateTo)
+	}
+	p.durableEnd = p.roundEnd
+	p.rewriteLogStart = false
+}
+
 // roundSynced records that all files are synced up to the end of the round.
 func (p *partitionState) roundSynced() {
 	p.checkpoint.RecoveryPoint = p.roundEnd
-	p.durableEnd = p.roundEnd
 	clear(p.unsyncedFiles)
 	p.unsyncedFiles = p.unsyncedFiles[:0]
 	p.since = 0
@@ -228,7 +265,14 @@ func (p *partitionState) fail() {
 	p.flush.since = 0
 	p.flush.invalid = p.flush.files != nil
 	p.marker.pending = false
+	p.commits = nil
+	p.taken = 0
+	p.laterBytes = 0
+	p.mustSync = false
 }
+
+// hasFailed reports whether a flush has failed during the round, or the partition was deleted.
+func (p *partitionState) hasFailed() bool { return p.err != nil || p.files == syncFailed }
 
 // recoverySent lets the partition take commits again after a failed sync.
 func (p *partitionState) recoverySent() {

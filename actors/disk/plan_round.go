@@ -1,81 +1,96 @@
 package disk
 
 import (
-	"time"
+	"slices"
 
 	"github.com/troupe-broker/troupe/actors/disk/plan"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/journal"
 )
 
-// requireDirectForBulk keeps the partitions with a large backlog out of the journal.
-func (d *Disk) requireDirectForBulk() {
+// planRound passes some partitions on to direct rounds, and collects the entries of the others.
+func (d *Disk) planRound() {
 	r := &d.round
-	for _, m := range d.pending {
-		if p := d.partitions[m.Partition]; p != nil && p.round == r.number {
-			p.laterBytes += int64(len(m.Batch))
+	for _, p := range r.partitions {
+		r.reservedBytes += p.ownEntries * journal.EntryBytes(0)
+	}
+	for _, p := range d.synced {
+		r.reservedBytes += (p.ownEntries + 1) * journal.EntryBytes(0)
+	}
+	if len(r.partitions) > 0 {
+		d.chooseWays()
+	}
+	for _, p := range d.synced {
+		if p.files != syncFailed { // or else it was deleted
+			p.step = inJournalRound
+			r.partitions = append(r.partitions, p)
 		}
+	}
+	d.synced = nil
+	if len(r.partitions) > 0 {
+		d.addMarkers()
 	}
 	for _, p := range r.partitions {
-		if p.bulk.Observe(r.began, p.bytes+p.laterBytes, d.opts.BulkBytes) && p.bytes > 0 {
-			p.requiredWay = plan.Direct
-		}
-	}
-}
-
-// smallShare divides Options.BulkBytes: a backlog below that is small.
-const smallShare = 16
-
-// requireJournalForSmall keeps small backlogs in their logs' tails while the journal has room. A
-// direct sync may be as quick, but takes the CPU time of a write and a sync for each of them.
-func (d *Disk) requireJournalForSmall() {
-	room := d.journalRoom()
-	for _, p := range d.round.partitions {
-		if p.requiredWay != plan.Direct {
-			room -= p.bytes
-		}
-	}
-	if room < 0 || d.sweeper.tails == nil {
-		return
-	}
-	for _, p := range d.round.partitions {
-		if p.requiredWay == plan.Either && p.bytes > 0 && p.bytes+p.laterBytes < d.opts.BulkBytes/smallShare {
-			p.requiredWay = plan.Journal
-		}
+		d.addEntries(p)
 	}
 }
 
 // chooseWays lets the plan decide between the journal and a direct sync for each partition.
-func (d *Disk) chooseWays(now time.Time) {
-	d.requireJournalForSmall()
-	r := &d.round
+func (d *Disk) chooseWays() {
+	r, spare := &d.round, d.journalRoom()
 	for _, p := range r.partitions {
-		r.planned = append(r.planned, plan.Partition{Files: len(p.unsyncedFiles), Bytes: p.bytes, Unwritten: p.unwritten, Required: p.requiredWay})
+		spare -= p.bytes
 	}
-	d.plan.Choose(now, r.planned, d.journalRoom())
+	for _, p := range r.partitions {
+		r.planned = append(r.planned, plan.Partition{Files: len(p.unsyncedFiles), Bytes: p.bytes,
+			Unwritten: p.unwritten, Required: d.requiredWay(p, spare >= 0)})
+	}
+	d.plan.Choose(r.began, r.planned, d.journalRoom())
 	for i, p := range r.partitions {
 		p.way = r.planned[i].Way
+		if p.way == plan.Direct {
+			r.directBytes += p.bytes
+			d.requeueForSync(p)
+		}
 	}
+	r.partitions = slices.DeleteFunc(r.partitions, func(p *partitionState) bool { return p.way == plan.Direct })
 }
 
-// planRound collects the journal entries and the files of the round.
-func (d *Disk) planRound() {
-	d.addMarkers()
-	for _, p := range d.round.partitions {
-		if p.rewriteLogStart {
-			d.addEntry(p, journal.Entry{Kind: journal.MoveLogStart, Partition: p.checkpoint.Partition, Offset: p.checkpoint.LogStart})
-		}
+// requiredWay keeps a partition from waiting for a checkpoint's flush, and a small backlog from
+// waiting for other direct syncs. A small backlog also stays in its log's tail: a direct sync may
+// be as quick, but takes the CPU time of a write and a sync for each of them.
+func (d *Disk) requiredWay(p *partitionState, hasRoom bool) plan.Way {
+	isSmall := p.bytes > 0 && d.isSmall(p.bytes+p.laterBytes)
+	switch {
+	case p.maybeUnsynced:
+		return plan.Direct
+	case !hasRoom:
+	case p.flush.files != nil, isSmall && (d.sweeper.tails != nil || len(d.direct.queues) > 0):
+		return plan.Journal
 	}
-	for i, m := range d.round.commits {
-		d.addCommitEntries(d.round.owners[i], m)
+	return plan.Either
+}
+
+// requeueForSync moves a partition's commits from the journal's round to a direct round.
+func (d *Disk) requeueForSync(p *partitionState) {
+	p.leaveRound()
+	p.mustSync = true
+	d.direct.offer(p)
+}
+
+// addEntries adds the entries of one partition. If its files are synced, a marker follows them.
+func (d *Disk) addEntries(p *partitionState) {
+	id := p.checkpoint.Partition
+	if p.rewriteLogStart {
+		d.addEntry(p, journal.Entry{Kind: journal.MoveLogStart, Partition: id, Offset: p.checkpoint.LogStart})
 	}
-	for _, p := range d.round.partitions {
-		if p.way == plan.Direct {
-			d.addFiles(p)
-		}
+	for _, m := range p.commits[:p.taken] {
+		d.addCommitEntries(p, m)
 	}
-	if r := &d.round; len(r.entries) == r.markerCount && !r.markersAfterSync {
-		d.dropMarkers()
+	if r := &d.round; p.way == plan.Direct {
+		p.markerAfterSync = true
+		r.entries = append(r.entries, journal.Entry{Kind: journal.SyncMarker, Partition: id, Offset: p.roundEnd})
+		r.journalBytes += journal.EntryBytes(0)
 	}
 }
 
@@ -89,7 +104,7 @@ func (d *Disk) addMarkers() {
 	}
 	rest := d.pendingMarkers[:0]
 	for i, p := range d.pendingMarkers {
-		if r.markerCount == markersMax || room < journal.EntryBytes(0) {
+		if len(r.markerOwners) == markersMax || room < journal.EntryBytes(0) {
 			rest = append(rest, d.pendingMarkers[i:]...)
 			break
 		}
@@ -97,31 +112,17 @@ func (d *Disk) addMarkers() {
 			p.marker.queued = false
 			continue
 		}
-		if p.round == r.number && p.way == plan.Direct {
+		if p.isSyncedByRound() {
 			rest = append(rest, p)
 			continue
 		}
 		r.entries = append(r.entries, journal.Entry{Kind: journal.SyncMarker, Partition: p.checkpoint.Partition, Offset: p.checkpoint.RecoveryPoint})
 		r.markerOwners = append(r.markerOwners, p)
-		r.markerCount++
 		p.marker.queued = false
 		room -= journal.EntryBytes(0)
 	}
 	d.pendingMarkers = rest
-	r.journalBytes += journal.EntryBytes(0) * int64(r.markerCount)
-}
-
-// dropMarkers takes the markers back when the round writes nothing else to the journal. No replica
-// waits for them.
-func (d *Disk) dropMarkers() {
-	r := &d.round
-	for _, p := range r.markerOwners {
-		d.queueMarker(p)
-	}
-	r.entries = r.entries[:0]
-	r.markerOwners = r.markerOwners[:0]
-	r.markerCount = 0
-	r.journalBytes = 0
+	r.journalBytes += journal.EntryBytes(0) * int64(len(r.markerOwners))
 }
 
 // queueMarker adds a sync marker of the partition to a later journal write.
@@ -161,39 +162,6 @@ func (d *Disk) addCommitEntries(p *partitionState, m *message.Commit) {
 func (d *Disk) addEntry(p *partitionState, e journal.Entry) {
 	d.round.entries = append(d.round.entries, e)
 	d.round.journalBytes += journal.EntryBytes(len(e.Batch))
-	p.inJournal = true
 	p.marker.pending = false
 	p.keepRound(d.nextRound)
-}
-
-// addFiles adds the partition's files to the direct syncs. Partitions may share a directory, which
-// is synced once.
-func (d *Disk) addFiles(p *partitionState) {
-	r := &d.round
-	r.directBytes += p.bytes
-	r.unwritten += p.unwritten
-	for _, f := range p.unsyncedFiles {
-		if _, ok := r.fileIndex[f]; !ok {
-			r.fileIndex[f] = len(r.files)
-			r.files = append(r.files, f)
-		}
-	}
-	// A replay of entries that are still in the journal would contradict the files. So the journal
-	// must have a marker that the files are newer before the commits are answered.
-	if p.marker.needed {
-		p.markerAfterSync = true
-		r.markersAfterSync = true
-	}
-}
-
-// addMarkersAfterSync adds the markers that must follow the direct syncs.
-func (d *Disk) addMarkersAfterSync() {
-	r := &d.round
-	for _, p := range r.partitions {
-		if p.markerAfterSync && p.err == nil {
-			p.inJournal = true
-			r.entries = append(r.entries, journal.Entry{Kind: journal.SyncMarker, Partition: p.checkpoint.Partition, Offset: p.roundEnd})
-			r.journalBytes += journal.EntryBytes(0)
-		}
-	}
 }

@@ -62,7 +62,7 @@ func (d *Disk) recover(c stage.Context, to stage.Caller, id message.PartitionID)
 		d.queueReplay(c, to, id)
 	case p.files == syncFailed && p.since > 0:
 		d.rereads = append(d.rereads, rereadRequest{to, p})
-		d.startRound(c)
+		d.startRounds(c)
 	default:
 		p.recoverySent()
 		c.Answer(to, p.recovered())
@@ -102,6 +102,7 @@ func (d *Disk) startReread(c stage.Context) {
 	request := d.rereads[0]
 	d.rereads = d.rereads[1:]
 	d.round.running = true
+	d.round.began = c.Now()
 	j, id, since := d.journal, request.partition.checkpoint.Partition, request.partition.since
 	reply := &message.Recovered{RecoveryPoint: request.partition.checkpoint.RecoveryPoint, LogStart: request.partition.checkpoint.LogStart, Suspect: true}
 	c.Offload(loadCost, func() any {
@@ -116,7 +117,6 @@ func (d *Disk) startReread(c stage.Context) {
 
 // rereadDone answers the replica with the entries that were read.
 func (d *Disk) rereadDone(c stage.Context, m *rereadDone) {
-	d.round.running = false
 	m.partition.files = rewriteNeeded
 	if m.reply.Err != nil {
 		m.partition.files = syncFailed
@@ -131,7 +131,7 @@ func (d *Disk) rereadDone(c stage.Context, m *rereadDone) {
 	}
 	m.partition.checkpoint.LogStart = max(start, m.found.LogStart)
 	c.Answer(m.to, m.reply)
-	d.startRound(c)
+	d.releaseJournal(c)
 }
 
 // replayed records that the partition's entries are now in its log's files. A checkpoint must sync

@@ -11,7 +11,7 @@ import (
 // A backlog goes through the journal in several rounds, each with its own answer. Direct syncs take
 // it at once.
 func TestOnlyJournalRoundsAreLimited(t *testing.T) {
-	for journal, want := range map[bool][]int64{true: {2, 4, 6}, false: {2, 6}} {
+	for journal, want := range map[bool][]int64{true: {2, 4, 6}, false: {6}} {
 		w := newWorld(t, 1)
 		w.prefer(journal)
 		for range 6 {

@@ -35,8 +35,11 @@ func newNode(t *testing.T, files *vfs.MemoryFS, o Options) *node {
 	return n
 }
 
+// topicPartitions is how many numbers in a row belong to one topic.
+const topicPartitions = 1000
+
 func id(i int) message.PartitionID {
-	return message.PartitionID{Topic: message.TopicID{7}, Index: int32(i)}
+	return message.PartitionID{Topic: message.TopicID{7, byte(i / topicPartitions)}, Index: int32(i)}
 }
 
 // startPartition starts a partition and creates its log file.

@@ -85,20 +85,17 @@ type stats struct {
 
 const publishEvery = 500 * time.Millisecond
 
-func (s *stats) addDirect(files int, bytes int64, took time.Duration) {
-	s.Direct.add(files, bytes, took)
+func (s *stats) addRound(took time.Duration) {
+	s.RoundLatency.add(took)
+	s.rounds++
+	s.roundsTook += took
 }
 
-func (s *stats) addJournal(bytes int64, took time.Duration) { s.Journal.add(0, bytes, took) }
-
-func (s *stats) addRound(r *round, now time.Time) {
-	s.Commits += uint64(len(r.commits))
-	s.RoundLatency.add(now.Sub(r.began))
-	s.rounds++
-	s.roundsTook += now.Sub(r.began)
-	for _, m := range r.commits {
+func (s *stats) addCommits(commits []*message.Commit, began, now time.Time) {
+	s.Commits += uint64(len(commits))
+	for _, m := range commits {
 		if s.spans.Records(m.Trace) {
-			s.spans(m.Trace, "commit", r.began, now)
+			s.spans(m.Trace, "commit", began, now)
 		}
 	}
 }
@@ -128,9 +125,8 @@ func (d *Disk) publish(c stage.Context) {
 // reportStall has the broker actor probe the disk if rounds are slow, or one does not end.
 func (d *Disk) reportStall(c stage.Context) {
 	s := &d.stats
-	var running time.Duration
-	if d.round.running {
-		running = c.Now().Sub(d.round.began)
+	running := d.oldestRound(c.Now())
+	if d.round.running || len(d.direct.running) > 0 {
 		d.publishLater(c)
 	}
 	if running >= publishEvery/2 || s.roundsTook > time.Duration(s.rounds)*message.SlowSync {
@@ -140,11 +136,18 @@ func (d *Disk) reportStall(c stage.Context) {
 	s.roundsTook = 0
 }
 
-// describeSync reports for how long the round has run. Stats count a round only when it has ended.
-func (d *Disk) describeSync(c stage.Context) {
-	answer := &message.SyncDescribed{}
+// oldestRound returns for how long a round has been running, or 0.
+func (d *Disk) oldestRound(now time.Time) (age time.Duration) {
 	if d.round.running {
-		answer.Running = c.Now().Sub(d.round.began)
+		age = now.Sub(d.round.began)
 	}
-	c.Answer(c.Caller(), answer)
+	if len(d.direct.running) > 0 {
+		age = max(age, now.Sub(d.direct.running[0].began))
+	}
+	return age
+}
+
+// describeSync reports for how long a round has run. Stats count a round only when it has ended.
+func (d *Disk) describeSync(c stage.Context) {
+	c.Answer(c.Caller(), &message.SyncDescribed{Running: d.oldestRound(c.Now())})
 }

@@ -123,8 +123,8 @@ func TestCheckpointTakesLargerGroupsWhileTheRingFillsQuickly(t *testing.T) {
 		for i := range test.files {
 			d.partitionOf(id(i)).addFile(&noopSyncer{i})
 		}
-		if d.beginCheckpoint(b); len(d.checkpoint.files) != test.together {
-			t.Errorf("%v after the last checkpoint, %d of %d files are synced at once, want %d", test.sinceLast, len(d.checkpoint.files), test.files, test.together)
+		if d.beginCheckpoint(b); len(d.checkpoint.files.list) != test.together {
+			t.Errorf("%v after the last checkpoint, %d of %d files are synced at once, want %d", test.sinceLast, len(d.checkpoint.files.list), test.files, test.together)
 		}
 	}
 }

@@ -10,7 +10,7 @@ type edit struct {
 
 // edits lists the edits by file. Several bugs may share one.
 var edits = slices.Concat(logEdits, kafkaEdits, levelEdits, aheadEdits, restEdits, voterEdits, placementEdits, streamEdits, sharedEdits, schemaEdits, tierEdits,
-	queueEdits, jobEdits, lastingEdits, tailEdits, damageEdits, undeleteEdits)
+	queueEdits, jobEdits, lastingEdits, tailEdits, damageEdits, undeleteEdits, roundEdits)
 
 // logEdits plant bugs in the log, its replication and the metadata.
 var logEdits = []edit{
@@ -110,14 +110,17 @@ if planted.Is("checkpoint-unsynced") {
 return &flushDone{errs: journal.SyncAll(files, parallel), began: began}
 `},
 	{"actors/disk/checkpoint.go", `if needed := p.firstNeeded(); needed > 0 {`, `if needed := p.firstNeeded(); needed > 0 && !planted.Is("journal-recycled-early") {`},
-	{"actors/disk/round.go", `c.After(pause, &pauseOver{})`, `
+	{"actors/disk/commits.go", `c.After(pause, &pauseOver{})`, `
 c.After(pause, &pauseOver{})
 if planted.Is("pause-forgets-commits") {
-	d.pending = nil
+	for _, p := range d.order {
+		p.commits = p.commits[:p.taken]
+		p.mustSync = p.step == awaitsSync
+	}
 }
 `},
 	{"actors/disk/plan_round.go", `if m.MoveLogStart {`, `if m.MoveLogStart && !planted.Is("deletion-forgotten") {`},
-	{"actors/disk/round.go", `
+	{"actors/disk/commits.go", `
 	d.refuseCommit(c, m)
 	return
 `, `
@@ -127,11 +130,11 @@ if planted.Is("pause-forgets-commits") {
 if planted.Is("ack-before-sync") {
 	c.Send(replicaAddress(c, m.Partition), &message.Synced{Incarnation: m.Incarnation, End: m.LogEnd, Commits: 1})
 `},
-	{"actors/disk/round.go", `c.Send(p.replica, &message.Synced{Incarnation: p.incarnation, End: p.roundEnd, Commits: p.commits})`, `
+	{"actors/disk/commits.go", `c.Send(p.replica, &message.Synced{Incarnation: p.incarnation, End: p.roundEnd, Commits: p.answers})`, `
 if planted.Is("ack-before-sync") {
 	return
 }
-c.Send(p.replica, &message.Synced{Incarnation: p.incarnation, End: p.roundEnd, Commits: p.commits})
+c.Send(p.replica, &message.Synced{Incarnation: p.incarnation, End: p.roundEnd, Commits: p.answers})
 `},
 	{"actors/partition/append.go", `
 p.producers.Append(b, now)

@@ -79,6 +79,10 @@ func (w World) String() string {
 // All lists the mutants.
 var All = []Mutant{
 	{"ack-before-sync", 1, "A commit is called durable when it arrives."},
+	{"ack-overtakes-sync", 1, "The journal acknowledges a batch while an earlier batch is being synced."},
+	{"sync-covers-later", 1, "A direct round also answers the commits that arrived during its sync."},
+	{"sync-skips-journal", 1, "A direct round answers a moved log start without the journal."},
+	{"flush-keeps-commits", 1, "Commits that have waited for a checkpoint's flush are not queued again."},
 	{"journal-unchecked", 1, "Recovery accepts a torn round of the journal."},
 	{"journal-unchained", 1, "Recovery accepts rounds from a journal file's earlier use."},
 	{"pause-forgets-commits", 1, "A round that must wait for its interval forgets its commits."},

@@ -216,6 +216,9 @@ func (p *Plan) updateByteRate(now time.Time, partitions []Partition) {
 	p.byteRateAt = now
 }
 
+// Bypassed counts bytes that are synced directly without a choice. They keep the disk busy too.
+func (p *Plan) Bypassed(bytes int64) { p.byteRate += float64(bytes) }
+
 // probe returns a way to try only for its measurement; Either if no probe is due.
 func (p *Plan) probe(now time.Time, partitions []Partition, room int64) Way {
 	if p.sinceProbe < probeRounds {

@@ -1,0 +1,42 @@
+package mutant
+
+// roundEdits plant bugs where journal rounds and direct rounds meet.
+var roundEdits = []edit{
+	{"actors/disk/round.go", `topic := p.checkpoint.Partition.Topic`, `
+topic := p.checkpoint.Partition.Topic
+if planted.Is("ack-overtakes-sync") && p.step == inDirectRound && !p.mustSync && p.taken < len(p.commits) &&
+	p.ownEntries == 0 && !p.marker.needed {
+	d.overtake(p)
+}
+`},
+	{"actors/disk/direct.go", `type fileSet struct {`, `
+func (d *Disk) overtake(p *partitionState) {
+	for _, r := range d.direct.running {
+		r.partitions = slices.DeleteFunc(r.partitions, func(other *partitionState) bool { return other == p })
+	}
+	for i, m := range p.commits[:p.taken] {
+		p.commits[i] = &message.Commit{Partition: m.Partition, Incarnation: m.Incarnation, LogEnd: m.LogEnd}
+	}
+	p.bytes = 0
+	p.step = inJournalRound
+	d.round.partitions = append(d.round.partitions, p)
+}
+
+type fileSet struct {
+`},
+	{"actors/disk/direct.go", `p.err = r.files.joinErrors(p.unsyncedFiles, m.errs)`, `
+p.err = r.files.joinErrors(p.unsyncedFiles, m.errs)
+for planted.Is("sync-covers-later") && p.taken < len(p.commits) {
+	p.takeCommit()
+	p.mustSync = false
+}
+if planted.Is("sync-skips-journal") {
+	p.ownEntries = 0
+}
+`},
+	{"actors/disk/checkpoint.go", `d.direct.offer(p)`, `
+if !planted.Is("flush-keeps-commits") {
+	d.direct.offer(p)
+}
+`},
+}
