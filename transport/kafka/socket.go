@@ -25,12 +25,13 @@ type socket struct {
 	listener *Listener
 	conn     net.Conn
 	raw      syscall.RawConn // nil: not a plain TCP connection
-	records  *recordBuffer   // between conn and the TCP connection; nil: it is not encrypted
-	direct   *Direct         // nil: the listener has accepted it
-	address  message.Address
-	ip       string
-	host     string
-	port     int32
+	// records is between conn and the TCP connection; nil if that is not encrypted.
+	records *sockets.RecordBuffer
+	direct  *Direct // nil: the listener has accepted it
+	address message.Address
+	ip      string
+	host    string
+	port    int32
 
 	// authenticated is set once the client may send any request.
 	authenticated atomic.Bool

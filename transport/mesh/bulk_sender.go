@@ -2,7 +2,6 @@ package mesh
 
 import (
 	"context"
-	"crypto/tls"
 	"net"
 	"runtime"
 	"time"
@@ -23,18 +22,12 @@ type bulkSender struct {
 	dialErr  error         // why that attempt failed
 }
 
-// close closes the stream, which also ends a blocked write. The caller holds the peer's lock, so a
-// TLS connection is closed without its close_notify, which may block.
+// close closes the stream, which also ends a blocked write. The caller holds the peer's lock.
 func (o *bulkSender) close() {
-	switch conn := o.conn.(type) {
-	case nil:
-		return
-	case *tls.Conn:
-		conn.NetConn().Close()
-	default:
-		conn.Close()
+	if o.conn != nil {
+		o.conn.Close()
+		o.conn = nil
 	}
-	o.conn = nil
 }
 
 // sendBulk sends what is ready until the mesh is closed.
@@ -123,7 +116,7 @@ func (p *peer) dialBulk(at bulkEndpoint) bool {
 
 func (m *Mesh) dial(ctx context.Context, address string) (net.Conn, error) {
 	if secure := m.tls.Load(); secure != nil {
-		return (&tls.Dialer{Config: secure}).DialContext(ctx, "tcp", address)
+		return sockets.DialTLS(ctx, address, secure)
 	}
 	return (&net.Dialer{}).DialContext(ctx, "tcp", address)
 }

@@ -6,6 +6,7 @@
 package sockets
 
 import (
+	"crypto/tls"
 	"io"
 	"net"
 	"sync"
@@ -29,8 +30,15 @@ type call struct {
 	err   error
 }
 
-// Wrap returns a Conn for a TCP connection, and any other connection as it is.
+// Wrap returns a Conn for a TCP connection. A connection from [DialTLS] then sends its records
+// together, and only one goroutine may write to it. Any other connection is returned as it is.
 func Wrap(conn net.Conn) net.Conn {
+	if secure, ok := conn.(*tls.Conn); ok {
+		if records, ok := secure.NetConn().(*RecordBuffer); ok {
+			records.Collect()
+			return encrypted{secure, records}
+		}
+	}
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
 		return conn
