@@ -27,12 +27,6 @@ import (
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
-// The tails of logs get a share of the memory limit, up to a maximum.
-const (
-	tailsShare    = 32
-	tailsBytesMax = 128 << 20
-)
-
 // Parts configure a node's actors, on the real stage and on the simulated one.
 type Parts struct {
 	Config *Config
@@ -51,6 +45,8 @@ type Parts struct {
 	NoZerosAhead bool
 	// MemoryBytes is that of partition.Options.
 	MemoryBytes int64
+	// Cores is the number of processors that the node may use; 0 in the simulator.
+	Cores int
 	// Usage counts the state that clients create. If it is nil, Raise makes the ledgers.
 	Usage *usage.Node
 	// IndexBlock is the number of messages in a block of a stream's index. 0 is the default; the
@@ -69,7 +65,7 @@ type Parts struct {
 	// Validator checks the messages of streams against schemas. It may be nil if Parser is.
 	Validator *validation.Validator
 	// Store is the object store of tiered topics; nil if there is none. The stage then needs
-	// StoreOffloads more workers.
+	// more workers: see [Offloads].
 	Store logview.Store
 	// Directory is the id of the data directory.
 	Directory message.TopicID
@@ -152,7 +148,7 @@ func Raise(s stage.Stage, p Parts) {
 
 func (p *Parts) diskOptions(l setting.Layers) disk.Options {
 	if p.Tails.Bytes == 0 {
-		p.Tails.Bytes = min(p.MemoryBytes/tailsShare, tailsBytesMax)
+		p.Tails.Bytes = tailsBytes(p.MemoryBytes, p.Cores)
 	}
 	return disk.Options{
 		FileBytes:     l.Number("journal.file.bytes"),

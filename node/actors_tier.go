@@ -8,7 +8,7 @@ import (
 )
 
 // raiseTier spawns the actors that use the object store. Together they keep fewer than
-// StoreOffloads requests in flight.
+// storeOffloads requests in flight.
 func (p *Parts) raiseTier(s stage.Stage, l setting.Layers) {
 	s.Spawn(message.UploaderAt(s.Node()), func() stage.Actor { return tier.NewUploader(p.Store, p.Config.Values) })
 	s.Spawn(message.RemoteReaderAt(s.Node()), func() stage.Actor { return tier.NewReader(p.Store, p.Config.Values) })

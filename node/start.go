@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"sync/atomic"
@@ -208,9 +209,7 @@ func (n *Node) openStage(files vfs.FS, l setting.Layers) {
 	if n.mesh != nil {
 		o.Links = n.mesh.Link
 	}
-	if n.store != nil {
-		o.Offloads = plainOffloads + StoreOffloads
-	}
+	o.Offloads = Offloads(n.config, runtime.GOMAXPROCS(0), n.store != nil)
 	n.stage = stage.NewReal(o)
 	n.space = KeepSpace(n.stage, o.FS, n.config, n.failReadOnly)
 	go n.measureSpace()
@@ -252,7 +251,8 @@ func (n *Node) traceOptions(l setting.Layers) http.TraceOptions {
 
 func (n *Node) spawnActors(s *clusterInfo) {
 	parts := Parts{Config: n.config, Cluster: s.Cluster, Contacts: s.Founders, Directory: s.Directory, Version: Version(),
-		ImageChanged: n.noteImageChange, MemoryBytes: debug.SetMemoryLimit(-1), Usage: n.usage}
+		ImageChanged: n.noteImageChange, MemoryBytes: debug.SetMemoryLimit(-1), Usage: n.usage,
+		Cores: runtime.GOMAXPROCS(0)}
 	if n.peers != nil {
 		parts.Config = n.advertisedConfig()
 	}

@@ -15,11 +15,6 @@ import (
 )
 
 const (
-	// StoreOffloads is how many requests to the object store may be in flight. The stage has that
-	// many more workers, so a store that hangs takes none of those that disks need.
-	StoreOffloads = 24
-	// plainOffloads are the workers for everything else.
-	plainOffloads = 32
 	// storeStartTimeout is how long a start waits for the store before it goes on without.
 	storeStartTimeout = 3 * time.Second
 	// storeRetryInterval is the time between two checks of a store that has failed or refused.
@@ -98,7 +93,7 @@ func (n *Node) openStore(l setting.Layers) error {
 	s.guard = objstore.NewGuard(s.meter, n.storeOwner)
 	_, s.guard.IsMounted = s.raw.(*objstore.Directory)
 	s.twins = &objstore.TwinGuard{Guard: s.guard, Self: s.start.Load, Registered: n.registeredIncarnation}
-	s.limited = objstore.NewMeter(s.twins, StoreOffloads)
+	s.limited = objstore.NewMeter(s.twins, storeOffloads(l))
 	n.store = s
 	witness := new(objstore.Witness)
 	s.startFailure = n.awaitStore(func() error {

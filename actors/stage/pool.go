@@ -157,6 +157,9 @@ func (p *pool) takeReady() *mailboxRunner {
 		return c
 	}
 	for _, w := range p.workers {
+		if w.slot.Load() == nil { // a swap would take the slot out of its worker's cache
+			continue
+		}
 		if c := w.slot.Swap(nil); c != nil {
 			return c
 		}

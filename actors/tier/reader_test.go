@@ -158,7 +158,8 @@ func TestThousandReadersStayWithinLimits(t *testing.T) {
 			r.read(i % 100)
 		}
 		for len(r.Work) > 0 {
-			if used := r.reader.machine.Bytes(); used > readerCacheBytes || len(r.Work) > reading.CallsMax {
+			used := r.reader.machine.Bytes()
+			if used > readerCacheBytes || len(r.Work) > reading.CallsMax(readerCacheBytes) {
 				t.Fatalf("%d bytes, %d calls", used, len(r.Work))
 			}
 			r.Finish(r.Random.IntN(len(r.Work)))

@@ -206,7 +206,7 @@ func directory(id message.NodeID, drive byte) message.TopicID {
 
 // newStage returns the next incarnation's stage, connected to the other nodes if there are any.
 func (n *Node) newStage(files vfs.FS) *stage.Simulated {
-	o := stage.Options{Node: n.ID, FS: files, Log: n.log()}
+	o := stage.Options{Node: n.ID, FS: files, Log: n.log(), Offloads: node.Offloads(n.config, 0, n.Store != nil)}
 	if n.cluster.size == 1 {
 		return stage.NewSimulated(n.world.Time, o, n.Incarnation)
 	}

@@ -22,8 +22,6 @@ import (
 )
 
 const (
-	// CallsMax is how many downloads run at a time. Each has one request open at the store.
-	CallsMax = 16
 	// WaitersMax is how many requests may wait for downloads.
 	WaitersMax = 8192
 	// QueueTimeout is how long a download that has not begun outlives the last request for it.
@@ -34,6 +32,13 @@ const (
 	// pauseMax bounds one pause for the rate, so that a changed rate takes effect soon.
 	pauseMax = time.Second
 )
+
+// CallsMax returns how many downloads run at a time with so much memory. Each has one request open
+// at the store, and room for a usual block beside one in the cache.
+func CallsMax(limit int64) int {
+	const least, most, eachCall = 16, 512, 2 << 20
+	return int(min(max(limit/eachCall, least), most))
+}
 
 var errBusy = errors.New("too many reads wait for the object store")
 
@@ -212,7 +217,7 @@ func (m *Machine) Flush(now time.Time, rate int64) Effects {
 			seconds := min((m.debt-allowed)/float64(rate), pauseMax.Seconds())
 			m.effects.Pause = max(time.Duration(seconds*float64(time.Second)), time.Millisecond)
 			break
-		} else if m.running == 0 || m.running < CallsMax && m.reserved+d.memory <= m.limit {
+		} else if m.running == 0 || (m.running < CallsMax(m.limit) && m.reserved+d.memory <= m.limit) {
 			m.start(d)
 		} else {
 			break
@@ -230,7 +235,7 @@ func (m *Machine) Flush(now time.Time, rate int64) Effects {
 func (m *Machine) startAhead(now time.Time, rateAllows bool) {
 	for _, d := range m.ahead {
 		switch {
-		case rateAllows && len(m.queue) == 0 && m.running < CallsMax/2 && m.reserved+d.memory <= m.limit/2:
+		case rateAllows && len(m.queue) == 0 && m.running < CallsMax(m.limit)/2 && m.reserved+d.memory <= m.limit/2:
 			m.start(d)
 		case len(d.waiters) > 1: // a request has joined since
 			m.queue = append(m.queue, d)

@@ -26,7 +26,7 @@ const (
 	// bytesPerSecond is the slowest transfer that does not time out.
 	bytesPerSecond = 128 << 10
 	// idleConnections keeps one for each request that a node can have in flight.
-	idleConnections = 32
+	idleConnections = 520
 	// refusalMax is how much of the body of a failed request is read.
 	refusalMax = 16 << 10
 )

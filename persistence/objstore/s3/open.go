@@ -20,7 +20,7 @@ import (
 const (
 	defaultTimeout = 30 * time.Second
 	// idleConnections keeps one for each request that a node can have in flight.
-	idleConnections = 32
+	idleConnections = 520
 	// writeBufferBytes is large for fewer system calls in an upload.
 	writeBufferBytes = 256 << 10
 )
@@ -107,6 +107,7 @@ func newTransport(env *environment) (*http.Transport, error) {
 	if err != nil {
 		return nil, err
 	}
+	t.MaxIdleConns = idleConnections
 	t.MaxIdleConnsPerHost = idleConnections
 	t.WriteBufferSize = writeBufferBytes
 	bundle := env.setting("AWS_CA_BUNDLE", "ca_bundle")
