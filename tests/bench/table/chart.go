@@ -32,8 +32,8 @@ var sections = []struct {
 }{
 	{"Three nodes, clients at their defaults", "three nodes, ", []string{"9", "10", "11", "12"}},
 	{"Three nodes, franz-go", "three nodes, ", []string{"5", "13"}},
-	{"One node", "one node, ", []string{"1", "17", "14", "2", "16", "6", "15", "3"}},
-	{"Without a peer: beside an easier case", "", []string{"4", "7", "8"}},
+	{"One node", "one node, ", []string{"1", "17", "14", "2", "16", "6", "15", "18", "3"}},
+	{"Without a peer: beside an easier case", "", []string{"4", "7", "8", "19"}},
 }
 
 var colours = map[string]string{ahead: "#0969da", level: "#6e7781", behind: "#d1480f"}
@@ -95,7 +95,9 @@ func (d *drawing) sections(lines []line) int {
 	for _, s := range sections {
 		var own []line
 		for _, row := range s.rows {
-			own = append(own, slices.DeleteFunc(slices.Clone(lines), func(l line) bool { return l.row != row })...)
+			own = append(own, slices.DeleteFunc(slices.Clone(lines), func(l line) bool {
+				return l.row != row || l.isPeerOverloaded()
+			})...)
 		}
 		if len(own) > 0 {
 			d.text(margin, y+rowSize, ink, bold, s.title)
@@ -114,11 +116,6 @@ func (d *drawing) sections(lines []line) int {
 func (d *drawing) bar(l line, y int) {
 	colour, end := colours[l.verdict()], l.position(l.ratios.Median)
 	d.text(margin, y+4, ink, "", l.load+": "+l.what)
-	// A latency that far above Troupe's measures a growing backlog, and a bar would flatter Troupe.
-	if strings.HasSuffix(l.what, ", ms") && l.ratios.Max < 1.0/(1<<doublings) {
-		d.text(ratioLeft, y+4, faint, "", l.beside+" was overloaded")
-		return
-	}
 	d.add(`<rect x="%.1f" y="%d" width="%.1f" height="14" fill="%s"/>`, min(middle, end), y-7, math.Abs(end-middle), colour)
 	d.add(`<path d="M%.1f %dv8m0 -4H%.1fm0 -4v8" fill="none" stroke="%s"/>`, l.position(l.ratios.Min), y-4, l.position(l.ratios.Max), ink)
 	ratio := spread.Number(l.ratios.Median) + "× " + l.beside

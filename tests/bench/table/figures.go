@@ -1,6 +1,8 @@
 package main
 
 import (
+	"strings"
+
 	"github.com/troupe-broker/troupe/tests/peers/spread"
 )
 
@@ -22,6 +24,8 @@ const (
 	kafka      = "Kafka"
 	jetStream  = "JetStream"
 	nullBroker = "null broker"
+	// secondNode has its figures in the same run.
+	secondNode = "a second node"
 
 	rate, rateField   = "messages a second", "msg_s"
 	cost, costField   = "CPU s/GB", "broker_cpu_s_per_gb"
@@ -31,7 +35,7 @@ const (
 )
 
 // targets has the name of each peer in tests/peers/compare.
-var targets = map[string]string{kafka: "kafka", jetStream: "jetstream", nullBroker: "null-wal"}
+var targets = map[string]string{kafka: "kafka", jetStream: "jetstream", nullBroker: "null-wal", secondNode: "troupe"}
 
 var figures = []figure{
 	{"one-rate", "1", "one node, full rate", rate, kafka, true, "kb", rateField},
@@ -71,6 +75,14 @@ var figures = []figure{
 	{"secure-cpu", "16", "one node, librdkafka, TLS and SCRAM", cost, kafka, false, "secure", costField},
 	{"long-rate", "17", "one node, sustained full rate", rate, kafka, true, "long", rateField},
 	{"long-cpu", "17", "one node, sustained full rate", cost, kafka, false, "long", costField},
+	{"quiet-ack-p50", "18", "beside a busy topic", "p50 of acks, ms", kafka, false, "beside", "ack_p50_ms"},
+	{"quiet-ack-p99", "18", "beside a busy topic", "p99 of acks, ms", kafka, false, "beside", "ack_p99_ms"},
+	{"quiet-commit-p50", "18", "beside a busy topic", "p50 of commits, ms", kafka, false, "beside", "commit_p50_ms"},
+	{"quiet-commit-p99", "18", "beside a busy topic", "p99 of commits, ms", kafka, false, "beside", "commit_p99_ms"},
+	{"second-ack-p50", "19", "beside a busy topic", "p50 of acks, ms", secondNode, false, "beside", "ack_p50_ms"},
+	{"second-ack-p99", "19", "beside a busy topic", "p99 of acks, ms", secondNode, false, "beside", "ack_p99_ms"},
+	{"second-commit-p50", "19", "beside a busy topic", "p50 of commits, ms", secondNode, false, "beside", "commit_p50_ms"},
+	{"second-commit-p99", "19", "beside a busy topic", "p99 of commits, ms", secondNode, false, "beside", "commit_p99_ms"},
 }
 
 // measurement has a value for each round, of Troupe and of what it is compared with.
@@ -139,5 +151,12 @@ func (l line) verdict() string {
 	return behind
 }
 
+// isPeerOverloaded reports whether the peer's latency measures a growing backlog. A ratio to that
+// would flatter Troupe.
+func (l line) isPeerOverloaded() bool {
+	const backlogMillis = 500
+	return l.hasPeer() && strings.HasSuffix(l.what, ", ms") && spread.Of(l.Beside).Median > backlogMillis
+}
+
 // hasPeer reports whether the other side is a broker, and not Troupe under an easier load.
-func (f figure) hasPeer() bool { return f.scenario != "" }
+func (f figure) hasPeer() bool { return f.scenario != "" && f.beside != secondNode }

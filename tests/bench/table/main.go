@@ -39,6 +39,7 @@ Without a ROW all are measured:
   1 2 14   one node at full rate: large batches, 1,000 partitions, batches of 16 KiB
   6 15     one node's latency: end to end, of acknowledgements
   16 17    one node: with TLS and SCRAM, and with more than the page cache absorbs
+  18 19    a quiet topic and offset commits beside row 1: against Kafka, and a second node
   3        NATS clients beside JetStream
   4        a failover among many partitions
   7 8      cold reads from a tier, and a producer beside them

@@ -30,7 +30,7 @@ type part struct {
 // full rate.
 var parts = []part{
 	{[]string{"5", "13", "9", "10", "11", "12"}, (*bench).measureThreeNodes},
-	{[]string{"6", "15", "14", "1", "2", "16", "17"}, (*bench).measureOneNode},
+	{[]string{"6", "15", "18", "19", "14", "1", "2", "16", "17"}, (*bench).measureOneNode},
 	{[]string{writtenRow}, (*bench).measureWritten},
 	{[]string{"3"}, (*bench).measureNATS},
 	{[]string{"7", "8"}, (*bench).measureTiers},

@@ -71,7 +71,9 @@ func (r results) table() string {
 	var notes []string
 	for _, l := range r.lines() {
 		ratio := l.ratios.String()
-		if l.hasPeer() {
+		if l.isPeerOverloaded() {
+			ratio = "none: " + l.beside + " fell behind the load"
+		} else if l.hasPeer() {
 			ratio += ", " + l.verdict()
 		}
 		text += fmt.Sprintf("| %s | %s: %s | %s | %s: %s | %s | %s | %s |\n", l.row, l.load, l.what, cell(l.Troupe), l.beside, cell(l.Beside), ratio,

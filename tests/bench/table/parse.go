@@ -65,6 +65,10 @@ func (f figure) measurementOf(runs []run) (m measurement) {
 	isFirst := f == figures[slices.IndexFunc(figures, func(other figure) bool { return other.load == f.load })]
 	runs = slices.DeleteFunc(slices.Clone(runs), func(r run) bool { return r["scenario"] != f.scenario })
 	hasBefore := slices.ContainsFunc(runs, func(r run) bool { return r["target"] == "before" })
+	peerField := f.field
+	if f.beside == secondNode {
+		peerField = "second_" + f.field
+	}
 	for _, r := range runs {
 		target, _ := r["target"].(string)
 		if strings.HasPrefix(target, "null") && f.beside != nullBroker {
@@ -84,7 +88,7 @@ func (f figure) measurementOf(runs []run) (m measurement) {
 			m.PeerOnDisk = append(m.PeerOnDisk, peer.number("device_written_per_byte"))
 		}
 		m.Troupe = append(m.Troupe, r.number(f.field))
-		m.Beside = append(m.Beside, peer.number(f.field))
+		m.Beside = append(m.Beside, peer.number(peerField))
 		if isFirst && f.scenario != "fetch" {
 			m.Written = append(m.Written, r.number("written_per_byte"))
 		}

@@ -34,9 +34,11 @@ var rows = []row{
 	{"produce", "the broker's CPU time with tiering on and off, and its requests to the store", measureProduce},
 	{"read", "cold records beside a download, and a producer beside many cold readers", measureRead},
 	{"first", "the first cold record from a distant store", measureFirstRecord},
+	{"distant", "cold records from a store with a long delay, beside 64 downloads", measureDistant},
 	{"join", "the time until a new replica is in sync, with tiering on and off", measureJoin},
 	{"idle", "requests to the store for idle partitions", measureIdle},
 	{"objects", "start and memory with ten times the objects", measureObjects},
+	{"segments", "start, reads, memory and writes with a hundred times the local segments", measureSegments},
 }
 
 // bench has the sizes, and what runs.

@@ -47,7 +47,7 @@ func (b *bench) startStore() error {
 		return fmt.Errorf("%w: run .ci/connect-tools, or name MinIO with -minio", err)
 	}
 	forward := httputil.NewSingleHostReverseProxy(s.client.EndpointURL())
-	forward.Transport = &http.Transport{MaxIdleConnsPerHost: 32}
+	forward.Transport = &http.Transport{MaxIdleConnsPerHost: 2 * distantReaders}
 	forward.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
 	s.proxy = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.requests.Add(1)

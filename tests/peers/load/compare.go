@@ -87,7 +87,7 @@ func parseCompare(args []string) (*comparison, error) {
 		if err != nil {
 			return nil, err
 		}
-		if (s.signal != "" && c.nodes < 3) || (s.early && c.lowTraffic > 0) || (s.secure && c.nodes > 1) {
+		if (s.signal != "" && c.nodes < 3) || (s.early && c.lowTraffic > 0) || ((s.secure || s.hasSecond) && c.nodes > 1) {
 			return nil, fmt.Errorf("compare: %s does not work with these flags: %s", s.name, s.about)
 		}
 		c.scenarios = append(c.scenarios, s)
@@ -185,6 +185,14 @@ func (c *comparison) once(ctx context.Context, s scenario, p *peer, round int, t
 	}
 	if s.signal != "" {
 		commands[0] = append(commands[0], "--kill", fmt.Sprintf("set -- %s; shift $(({node} - 1)); kill -%s $1", p.pidList(" "), s.signal))
+	}
+	if s.hasSecond && p.start != nil && !p.staysUp() {
+		second := &peer{endpoint: endpoint{name: p.name}, start: p.start, stop: p.stop, port: p.port + portsEach/2}
+		defer second.down()
+		if err := second.up(false); err != nil {
+			return nil, err
+		}
+		commands[0] = append(commands[0], "--second", second.bootstrap)
 	}
 	r, err := p.run(ctx, topic, commands...)
 	if err != nil {

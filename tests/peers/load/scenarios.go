@@ -21,6 +21,8 @@ type scenario struct {
 	early     bool // start the peer anew, without waiting for it
 	readsOnly bool // syncs make no difference, so only one variant of a peer runs
 	secure    bool // needs a listener with TLS and SCRAM
+	// hasSecond starts another broker of the same kind for --second, unless that would be a cold JVM.
+	hasSecond bool
 	// sustained replaces the times of its one step with amounts that the page cache cannot absorb.
 	sustained bool
 	// rounds is set from the command line.
@@ -32,6 +34,9 @@ var (
 	latencies  = []string{"e2e_p99_ms", "e2e_p50_ms", "e2e_p999_ms", "ack_p50_ms", "ack_p99_ms", "undelivered", "broker_cores", "written_per_byte"}
 	buckets    = []string{"put_p99_ms", "put_p50_ms", "get_p99_ms", "get_p50_ms", "both_p99_ms", "concurrent_gets_s", "rss_mb", "fill_msg_s"}
 	gaps       = []string{"longest_gap_led_by_victim_ms", "longest_gap_of_others_ms", "acked", "acked_and_lost", "doubled", "broker_cores"}
+
+	quietLatencies = strings.Fields(`ack_p50_ms second_ack_p50_ms ack_p99_ms second_ack_p99_ms
+		commit_p50_ms second_commit_p50_ms commit_p99_ms second_commit_p99_ms msg_s`)
 
 	clientCosts      = []string{"broker_cores", "library_cores", "library_compiling_share", "written_per_byte"}
 	clientThroughput = append([]string{"msg_s", "broker_cpu_s_per_gb"}, clientCosts...)
@@ -62,6 +67,10 @@ var scenarios = []scenario{
 		steps: []string{"e2e --partitions 300 --rate 5000 --duration {D} --warm {W2}"}},
 	{name: "batches", about: "kb with batches of 16 KiB", figures: throughput,
 		steps: []string{"produce --producers 2 --batch-max 16384" + timed}},
+	{name: "beside", about: "a quiet topic and offset commits beside kb, also on a second node", figures: quietLatencies,
+		steps: []string{"beside --producers 2" + timed}, hasSecond: true},
+	{name: "beside-16", about: "the same beside batches of 16 KiB", figures: quietLatencies,
+		steps: []string{"beside --producers 2 --batch-max 16384" + timed}, hasSecond: true},
 	{name: "long", about: "kb, after twice as many bytes as may be dirty in the page cache", figures: throughput,
 		steps: []string{"produce --producers 2" + timed}, sustained: true},
 	{name: "java", about: "Java's producer and consumer at their defaults, 1 KiB with keys, 12 partitions",
