@@ -36,7 +36,7 @@ type checkpoint struct {
 	// queue are the partitions that are still to be synced, flushing those that are being synced.
 	queue    []*partitionState
 	flushing []*partitionState
-	// files are those that are being synced.
+	// files has the files that are being synced.
 	files fileSet
 	// recycleBefore is the first journal round that is still needed. Files before it are freed as
 	// soon as the journal is idle; 0 if there are none.

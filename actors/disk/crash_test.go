@@ -127,7 +127,9 @@ func TestNothingAcknowledgedIsLost(t *testing.T) {
 				w.read()
 			},
 			"answers": func(*rapid.T) { w.awaitAnswers() },
-			"bulk":    func(t *rapid.T) { w.fake.Instance.(*Disk).opts.BulkBytes = 1 << rapid.IntRange(10, 18).Draw(t, "bits") },
+			"bulk": func(t *rapid.T) {
+				w.fake.Instance.(*Disk).opts.BulkBytes = 1 << rapid.IntRange(10, 18).Draw(t, "bits")
+			},
 			"prefer":  func(t *rapid.T) { w.prefer(rapid.Bool().Draw(t, "journal")) },
 			"restart": func(t *rapid.T) { w.restart(one(t)) },
 			"fail": func(t *rapid.T) {

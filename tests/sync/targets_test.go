@@ -219,7 +219,7 @@ var databaseTarget = map[string]func(*rig){
 	},
 	"new sink after an exclusion": func(r *rig) {
 		r.Put("source", sourceSettings(r.source, "column.exclude.list=public.items.b")...)
-		wait.Equal(r.t, patience, "1|10", func() string { return r.target.run(r.t, "SELECT * FROM items WHERE id = 1") })
+		wait.Equal(r.t, patience, "1|10", func() string { return r.target.run(r.t, "SELECT * FROM items WHERE id=1") })
 		r.Put("late", sinkSettings(r.target, "name=late", "table.name.format=late_${source.table}")...)
 		r.awaitStatus("late", "items", "following")
 		r.expect("SELECT * FROM late_items ORDER BY id", "1|10, 2|20")

@@ -39,7 +39,8 @@ func TestTLSRecordsShareTheirWrites(t *testing.T) {
 			received <- got
 		}
 	}()
-	near, err := DialTLS(t.Context(), listener.Addr().String(), keys.Client().Transport.(*http.Transport).TLSClientConfig)
+	trusting := keys.Client().Transport.(*http.Transport).TLSClientConfig
+	near, err := DialTLS(t.Context(), listener.Addr().String(), trusting)
 	if err != nil {
 		t.Fatal(err)
 	}

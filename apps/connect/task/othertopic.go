@@ -66,7 +66,8 @@ func (u *run) lastHeaders(ctx context.Context, since *connect.Record) ([]connect
 	ends, err := u.env.Cluster.Admin.ListCommittedOffsets(ctx, p.Topic)
 	err = cmp.Or(err, ends.Error())
 	var last *kgo.Record
-	for end, step := ends[p.Topic][p.Number].Offset, int64(4); err == nil && last == nil && end > since.Offset; step *= 8 {
+	end := ends[p.Topic][p.Number].Offset
+	for step := int64(4); err == nil && last == nil && end > since.Offset; step *= 8 {
 		span := logscan.Span{Partition: p.Number, Start: max(end-step, since.Offset), End: end}
 		err = u.readSpans(ctx, p.Topic, []logscan.Span{span}, func(r *kgo.Record) error {
 			last = r

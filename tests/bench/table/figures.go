@@ -27,6 +27,8 @@ const (
 	// secondNode has its figures in the same run.
 	secondNode = "a second node"
 
+	neighbour = "beside a busy topic"
+
 	rate, rateField   = "messages a second", "msg_s"
 	cost, costField   = "CPU s/GB", "broker_cpu_s_per_gb"
 	cores, coresField = "cores", "broker_cores"
@@ -75,14 +77,14 @@ var figures = []figure{
 	{"secure-cpu", "16", "one node, librdkafka, TLS and SCRAM", cost, kafka, false, "secure", costField},
 	{"long-rate", "17", "one node, sustained full rate", rate, kafka, true, "long", rateField},
 	{"long-cpu", "17", "one node, sustained full rate", cost, kafka, false, "long", costField},
-	{"quiet-ack-p50", "18", "beside a busy topic", "p50 of acks, ms", kafka, false, "beside", "ack_p50_ms"},
-	{"quiet-ack-p99", "18", "beside a busy topic", "p99 of acks, ms", kafka, false, "beside", "ack_p99_ms"},
-	{"quiet-commit-p50", "18", "beside a busy topic", "p50 of commits, ms", kafka, false, "beside", "commit_p50_ms"},
-	{"quiet-commit-p99", "18", "beside a busy topic", "p99 of commits, ms", kafka, false, "beside", "commit_p99_ms"},
-	{"second-ack-p50", "19", "beside a busy topic", "p50 of acks, ms", secondNode, false, "beside", "ack_p50_ms"},
-	{"second-ack-p99", "19", "beside a busy topic", "p99 of acks, ms", secondNode, false, "beside", "ack_p99_ms"},
-	{"second-commit-p50", "19", "beside a busy topic", "p50 of commits, ms", secondNode, false, "beside", "commit_p50_ms"},
-	{"second-commit-p99", "19", "beside a busy topic", "p99 of commits, ms", secondNode, false, "beside", "commit_p99_ms"},
+	{"quiet-ack-p50", "18", neighbour, "p50 of acks, ms", kafka, false, "beside", "ack_p50_ms"},
+	{"quiet-ack-p99", "18", neighbour, "p99 of acks, ms", kafka, false, "beside", "ack_p99_ms"},
+	{"quiet-commit-p50", "18", neighbour, "p50 of commits, ms", kafka, false, "beside", "commit_p50_ms"},
+	{"quiet-commit-p99", "18", neighbour, "p99 of commits, ms", kafka, false, "beside", "commit_p99_ms"},
+	{"second-ack-p50", "19", neighbour, "p50 of acks, ms", secondNode, false, "beside", "ack_p50_ms"},
+	{"second-ack-p99", "19", neighbour, "p99 of acks, ms", secondNode, false, "beside", "ack_p99_ms"},
+	{"second-commit-p50", "19", neighbour, "p50 of commits, ms", secondNode, false, "beside", "commit_p50_ms"},
+	{"second-commit-p99", "19", neighbour, "p99 of commits, ms", secondNode, false, "beside", "commit_p99_ms"},
 }
 
 // measurement has a value for each round, of Troupe and of what it is compared with.

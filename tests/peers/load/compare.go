@@ -87,7 +87,8 @@ func parseCompare(args []string) (*comparison, error) {
 		if err != nil {
 			return nil, err
 		}
-		if (s.signal != "" && c.nodes < 3) || (s.early && c.lowTraffic > 0) || ((s.secure || s.hasSecond) && c.nodes > 1) {
+		needsOneNode := s.secure || s.hasSecond
+		if (s.signal != "" && c.nodes < 3) || (s.early && c.lowTraffic > 0) || (needsOneNode && c.nodes > 1) {
 			return nil, fmt.Errorf("compare: %s does not work with these flags: %s", s.name, s.about)
 		}
 		c.scenarios = append(c.scenarios, s)
