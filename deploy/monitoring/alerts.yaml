@@ -99,7 +99,7 @@ groups:
           description: "A sync or write on {{ $labels.instance }} has not returned for {{ $value | humanizeDuration }}."
           runbook_url: https://github.com/troupe-broker/troupe/blob/main/docs/runbooks.md#slow-or-hanging-disk
       - alert: TroupeSlowDisk
-        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(troupe_disk_sync_seconds_bucket[5m]))) > 0.5
+        expr: max by (job, instance) (histogram_quantile(0.99, rate(troupe_disk_sync_seconds_bucket[5m]))) > 0.5
         for: 10m
         labels: {severity: warning}
         annotations:

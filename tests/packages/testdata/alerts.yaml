@@ -28,6 +28,12 @@ tests:
       - {series: 'troupe_disk_sync_seconds_bucket{job="troupe-bad",instance="bad",le="1"}', values: 0+1000x90}
       - {series: 'troupe_disk_sync_seconds_bucket{job="troupe-good",instance="good",le="+Inf"}', values: 0+1000x90}
       - {series: 'troupe_disk_sync_seconds_bucket{job="troupe-bad",instance="bad",le="+Inf"}', values: 0+1000x90}
+      - series: 'troupe_disk_sync_seconds_bucket{job="troupe-bad",instance="bad",way="journal",le="0.5"}'
+        values: 0+100000x90
+      - series: 'troupe_disk_sync_seconds_bucket{job="troupe-bad",instance="bad",way="journal",le="1"}'
+        values: 0+100000x90
+      - series: 'troupe_disk_sync_seconds_bucket{job="troupe-bad",instance="bad",way="journal",le="+Inf"}'
+        values: 0+100000x90
       - {series: 'troupe_partition_damaged_ranges{job="troupe-good",instance="good",topic="orders",partition="0"}', values: 0x90}
       - {series: 'troupe_partition_damaged_ranges{job="troupe-bad",instance="bad",topic="orders",partition="0"}', values: 1x90}
       - {series: 'troupe_set_aside_records{job="troupe-good",instance="good"}', values: 0x90}
