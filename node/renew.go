@@ -2,6 +2,7 @@ package node
 
 import (
 	"crypto/tls"
+	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/transport/mesh"
@@ -70,7 +71,7 @@ func (n *Node) renewOnce(r *renewable, now time.Time) {
 	before := r.problem
 	r.problem = ""
 	if err != nil {
-		r.problem = err.Error()
+		r.problem = strings.ReplaceAll(err.Error(), now.Format(time.RFC3339), "") // x509 names the time
 	}
 	if err != nil && r.problem != before {
 		n.log.Warn("certificate "+r.name+" not renewed, the one in use stays", "err", err)

@@ -97,8 +97,8 @@ func TestNodesTakeRenewedCertificates(t *testing.T) {
 			t.Fatal(err)
 		}
 		log.Reset()
-		for range 3 {
-			n.renewOnce(renewed, time.Now())
+		for i := range time.Duration(3) {
+			n.renewOnce(renewed, time.Now().Add(i*renewInterval))
 		}
 		if lines := strings.Count(log.String(), "\n"); lines != 1 || mesh.CertificateExpiry(own.Config()) != expiry {
 			t.Errorf("a file that is %s is logged %d times, and the certificate ends at %v: %s", name, lines, mesh.CertificateExpiry(own.Config()), log)
