@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -23,15 +24,20 @@ func (db *database) Apply(ctx context.Context, statements []dbsink.Statement) er
 	if isIrrevocable(statements) {
 		return errIrrevocable
 	}
-	deadline := time.Now().Add(db.options.Timeout)
-	for pause := deadlockPause; ; pause = min(2*pause, time.Second) {
+	return db.repeatAfterDeadlocks(ctx, func() error {
 		err := db.applyOnce(ctx, statements)
 		if err == nil || db.conn.IsClosed() {
 			return err
 		}
-		if err := db.run(ctx, "ROLLBACK", "BEGIN"); err != nil {
-			return err
-		}
+		return cmp.Or(db.run(ctx, "ROLLBACK", "BEGIN"), err)
+	})
+}
+
+// repeatAfterDeadlocks is for work that a deadlock undoes whole.
+func (db *database) repeatAfterDeadlocks(ctx context.Context, work func() error) error {
+	deadline := time.Now().Add(db.options.Timeout)
+	for pause := deadlockPause; ; pause = min(2*pause, time.Second) {
+		err := work()
 		if mysql.Code(err) != mysql.CodeDeadlock || time.Now().After(deadline) {
 			return err
 		}

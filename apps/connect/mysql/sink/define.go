@@ -56,21 +56,23 @@ func (db *database) createSQL(name dbsink.TableName, columns string) string {
 	return "CREATE TABLE IF NOT EXISTS " + db.quote(name) + " (" + columns + ") ENGINE = InnoDB ROW_FORMAT = DYNAMIC"
 }
 
+// runDDL repeats statements that have deadlocked with another task's DDL for the same table.
+func (db *database) runDDL(ctx context.Context, statements ...string) error {
+	return db.repeatAfterDeadlocks(ctx, func() error { return db.run(ctx, statements...) })
+}
+
 // createTable also creates a missing database.
 func (db *database) createTable(ctx context.Context, name dbsink.TableName, sql string) error {
 	schema := mysql.Quote(db.qualify(name).Schema)
-	err := db.run(ctx, sql)
+	err := db.runDDL(ctx, sql)
 	if mysql.Code(err) == mysql.CodeUnknownDatabase {
-		err = db.run(ctx, "CREATE DATABASE IF NOT EXISTS "+schema, sql)
+		err = db.runDDL(ctx, "CREATE DATABASE IF NOT EXISTS "+schema, sql)
 	}
 	return db.explainDenied(err, "CREATE", schema+".*")
 }
 
 func (db *database) addColumns(ctx context.Context, t *dbsink.Table, columns []string) error {
-	err := db.run(ctx, "ALTER TABLE "+t.SQL+" ADD "+strings.Join(columns, ", ADD "))
-	if mysql.Code(err) == mysql.CodeDeadlock {
-		return nil // the caller finds the columns missing, and tries again
-	}
+	err := db.runDDL(ctx, "ALTER TABLE "+t.SQL+" ADD "+strings.Join(columns, ", ADD "))
 	if mysql.Code(err) == codeDuplicateColumn {
 		if now, _ := db.describe(ctx, t.Name); now != nil && now.Len() != t.Columns.Len() {
 			return nil // another task was faster
@@ -92,7 +94,7 @@ func (db *database) AddKey(ctx context.Context, shared *dbsink.Table, r *dbsink.
 			alter += ", MODIFY " + db.defineColumn(f, r, false)
 		}
 	}
-	err = db.run(ctx, alter)
+	err = db.runDDL(ctx, alter)
 	if err != nil && mysql.Code(err) != codeSecondPrimaryKey {
 		return false, dbsink.ExplainNewKey(alter, err)
 	}

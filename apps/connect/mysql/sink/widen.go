@@ -106,7 +106,7 @@ func (db *database) Widen(ctx context.Context, t *dbsink.Table, m *dbsink.Misfit
 		name := mysql.Quote(m.Column) + " "
 		rest, isFound := strings.CutPrefix(strings.TrimRight(line, ",\n")+" ", "  "+name+m.Type+" ")
 		if isFound {
-			err = db.run(ctx, "ALTER TABLE "+t.SQL+" MODIFY "+name+m.Wider+" "+rest)
+			err = db.runDDL(ctx, "ALTER TABLE "+t.SQL+" MODIFY "+name+m.Wider+" "+rest)
 			return err == nil, db.explainDenied(err, "ALTER", t.SQL)
 		}
 	}
