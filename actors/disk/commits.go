@@ -74,9 +74,7 @@ func (d *Disk) idle() bool {
 	return !d.round.running && len(d.pending)+len(d.synced)+len(d.direct.queues) == 0
 }
 
-func (d *Disk) canStartRound() bool {
-	return d.direct.canStart() || (!d.round.running && len(d.pending)+len(d.synced) > 0)
-}
+func (d *Disk) canStartRound() bool { return d.direct.canStart() || d.canStartJournalRound() }
 
 // startRounds starts all rounds that can run now. The journal's round is planned first, since it
 // can pass partitions on to the direct rounds.
@@ -132,6 +130,7 @@ func (d *Disk) finishPartition(c stage.Context, p *partitionState) {
 	d.stats.addCommits(p.commits[:p.taken], p.began, c.Now())
 	p.commits = slices.Delete(p.commits, 0, p.taken)
 	p.taken = 0
+	wasInJournal := p.step == inJournalRound
 	p.step = outsideRounds
 	if p.err != nil {
 		d.failPartition(c, p, p.err)
@@ -144,7 +143,7 @@ func (d *Disk) finishPartition(c stage.Context, p *partitionState) {
 	if p.way == plan.Direct {
 		p.roundSynced()
 		d.checkpoint.directBytes += p.bytes
-		if p.markerAfterSync {
+		if wasInJournal { // that round had a marker of the sync
 			p.marker.written()
 		} else {
 			d.queueMarker(p)

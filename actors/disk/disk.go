@@ -219,6 +219,21 @@ func (d *Disk) Receive(c stage.Context) {
 		d.forgetDeleted(c, m)
 	case *unknownSetAside:
 		d.forgetUnknown(c, m)
+	case *message.AwaitFailure: // answered by failedDisk, which replaces this actor after a failure
+	case *message.CloseDisk:
+		d.shutDown(c)
+	case *message.DescribeSync:
+		d.describeSync(c)
+	case *stage.Stopping:
+		d.stop(c)
+	default:
+		d.receiveBackground(c)
+	}
+}
+
+// receiveBackground dispatches the messages of checkpoints, writeback, stats and compaction.
+func (d *Disk) receiveBackground(c stage.Context) {
+	switch m := c.Message().(type) {
 	case *checkpointDue:
 		d.checkpointDue(c)
 	case *flushNext:
@@ -236,11 +251,6 @@ func (d *Disk) Receive(c stage.Context) {
 		d.writeBackNext(c)
 	case *writtenBack:
 		d.writtenBack(c, m)
-	case *message.AwaitFailure: // answered by failedDisk, which replaces this actor after a failure
-	case *message.CloseDisk:
-		d.shutDown(c)
-	case *message.DescribeSync:
-		d.describeSync(c)
 	case *publishStats:
 		d.publish(c)
 	case *message.DirtyReport:
@@ -249,8 +259,6 @@ func (d *Disk) Receive(c stage.Context) {
 		d.compacted(c, m)
 	case *message.CleanerConfig:
 		d.setCleaner(c, m)
-	case *stage.Stopping:
-		d.stop(c)
 	default:
 		c.Unhandled()
 	}

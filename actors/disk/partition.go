@@ -122,9 +122,7 @@ type partitionRound struct {
 	roundEnd   int64
 	// truncateTo is the lowest offset that the round truncates to; -1 if there is none.
 	truncateTo int64
-	// markerAfterSync is set when the journal's round has a marker of the direct sync.
-	markerAfterSync bool
-	err             error
+	err        error
 }
 
 // isSyncedByRound reports whether a direct round is about to sync the partition's files, or its

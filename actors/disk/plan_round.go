@@ -88,7 +88,6 @@ func (d *Disk) addEntries(p *partitionState) {
 		d.addCommitEntries(p, m)
 	}
 	if r := &d.round; p.way == plan.Direct {
-		p.markerAfterSync = true
 		r.entries = append(r.entries, journal.Entry{Kind: journal.SyncMarker, Partition: id, Offset: p.roundEnd})
 		r.journalBytes += journal.EntryBytes(0)
 	}

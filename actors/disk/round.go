@@ -46,10 +46,14 @@ const (
 	smallShare = 16
 )
 
+func (d *Disk) canStartJournalRound() bool {
+	return !d.round.running && len(d.pending)+len(d.synced) > 0
+}
+
 // startJournalRound reports whether it has started a write.
 func (d *Disk) startJournalRound(c stage.Context) bool {
 	r := &d.round
-	for !r.running && len(d.pending)+len(d.synced) > 0 {
+	for d.canStartJournalRound() {
 		// The last round shows the likely way, and direct syncs cost the less the more a round has.
 		isLimited := r.directBytes <= r.journalBytes && d.journal.Room() >= d.opts.RoundBytes
 		*r = round{began: c.Now(), partitions: r.partitions[:0], planned: r.planned[:0], entries: r.entries[:0],

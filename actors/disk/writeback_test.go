@@ -124,7 +124,8 @@ func TestCheckpointTakesLargerGroupsWhileTheRingFillsQuickly(t *testing.T) {
 			d.partitionOf(id(i)).addFile(&noopSyncer{i})
 		}
 		if d.beginCheckpoint(b); len(d.checkpoint.files.list) != test.together {
-			t.Errorf("%v after the last checkpoint, %d of %d files are synced at once, want %d", test.sinceLast, len(d.checkpoint.files.list), test.files, test.together)
+			t.Errorf("%v after the last checkpoint, %d of %d files are synced at once, want %d",
+				test.sinceLast, len(d.checkpoint.files.list), test.files, test.together)
 		}
 	}
 }

@@ -156,7 +156,7 @@ var databaseTarget = map[string]func(*rig){
 	},
 	"restored copy": func(r *rig) {
 		r.awaitStatus(r.target.product, "items", "following")
-		time.Sleep(time.Second) // MySQL identifies a table by the second of their creation
+		time.Sleep(time.Second) // MySQL identifies a table by the second of its creation
 		if r.target.isPostgres() {
 			r.target.run(r.t, "TRUNCATE items")
 		} else {

@@ -158,8 +158,8 @@ func JoinColumns(sql Copies, names []string) string {
 	return strings.Join(quoted, ", ")
 }
 
-// CopySQL returns the statement that adds the rows of one table to another.
-func CopySQL(sql Copies, to, from *Table) string {
+// copySQL returns the statement that adds the rows of one table to another.
+func copySQL(sql Copies, to, from *Table) string {
 	return fmt.Sprintf("INSERT INTO %s (%s) SELECT %[2]s FROM %s", to.SQL, JoinColumns(sql, sql.Layout(from).Columns),
 		from.SQL)
 }
@@ -240,7 +240,7 @@ func (c *syncCopy) replace(ctx context.Context) error {
 	if _, err := sql.Exec(ctx, "DELETE FROM "+live.SQL); err != nil { // TRUNCATE would block readers
 		return err
 	}
-	_, err = sql.Exec(ctx, CopySQL(sql, live, aside))
+	_, err = sql.Exec(ctx, copySQL(sql, live, aside))
 	return err
 }
 

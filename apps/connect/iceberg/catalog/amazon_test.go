@@ -39,7 +39,7 @@ func TestGlueGetsALocation(t *testing.T) {
 	for _, refusal := range []string{"Location information cannot be null while creating an iceberg table",
 		"Cannot parse missing string: location"} {
 		settings := serveCreation(t, "glue", func(_, location string) string {
-			if location == "s3://lake/shop.db/orders" || location == "s3://root/default/items" {
+			if location == "s3://lake/shop.db/orders" || location == "s3://base/default/items" {
 				return ""
 			}
 			return refusal
@@ -47,7 +47,7 @@ func TestGlueGetsALocation(t *testing.T) {
 		glue, items := open(t, "", settings...), Name{Table: "items"}
 		create(t, glue, orders)
 		wantRefusal(t, errorOf(glue.Create(t.Context(), items, definition())), "table-root")
-		create(t, open(t, "", append(settings, "table-root=s3://root/")...), items)
+		create(t, open(t, "", append(settings, "table-root=s3://base/")...), items)
 	}
 }
 
