@@ -56,13 +56,13 @@ func (s *syncCommand) runOnCluster(ctx context.Context, cluster *state.Cluster) 
 	if s.removes {
 		return s.removeFromCluster(ctx, cluster, topics)
 	}
-	s.doubtsSource = s.pipeline.hasChosenName() && !slices.Contains(topics, s.pipeline.originTopic())
-	held, err := s.admit(ctx, len(topics) == 0 || s.doubtsSource)
+	s.sourceMayDiffer = s.pipeline.hasChosenName() && !slices.Contains(topics, s.pipeline.originTopic())
+	held, err := s.admit(ctx, len(topics) == 0 || s.sourceMayDiffer)
 	if err != nil {
 		return err
 	}
 	defer held.release()
-	if s.doubtsSource {
+	if s.sourceMayDiffer {
 		if err := s.pipeline.storeOrigin(ctx, cluster, topics); err != nil {
 			return err
 		}

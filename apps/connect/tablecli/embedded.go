@@ -72,7 +72,7 @@ func (s *syncCommand) runInFolder(ctx context.Context) error {
 	if s.removes {
 		return e.remove(ctx, !isNew)
 	}
-	s.doubtsSource = s.pipeline.hasChosenName() && stored.Source != s.pipeline.Source.String()
+	s.sourceMayDiffer = s.pipeline.hasChosenName() && stored.Source != s.pipeline.Source.String()
 	held, err := s.admit(ctx, isNew || stored.Source != s.pipeline.Source.String() ||
 		stored.Target != s.pipeline.Target.String())
 	if err != nil {

@@ -40,7 +40,7 @@ func (p *pipeline) storeOrigin(ctx context.Context, cluster *state.Cluster, topi
 
 // checkOrigin is for a sync that already has a copy in the target.
 func (s *syncCommand) checkOrigin() error {
-	if !s.doubtsSource || s.isNewSource {
+	if !s.sourceMayDiffer || s.isNewSource {
 		return nil
 	}
 	return fmt.Errorf("its copy may be from another source than %s: check SOURCE, and add --new-source "+

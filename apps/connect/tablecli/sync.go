@@ -36,8 +36,8 @@ type syncCommand struct {
 	env *task.Environment
 	// expected counts the tables that the checks have found in the source.
 	expected int
-	// doubtsSource is set unless the name or the state shows that the last run had the same source.
-	doubtsSource bool
+	// sourceMayDiffer is set unless the name or the state shows the same source as before.
+	sourceMayDiffer bool
 }
 
 // Sync returns the command "sync".

@@ -151,7 +151,7 @@ func (s *syncer) migrate(ctx context.Context, f *followed, old syncFacts, end pg
 			changes = append(changes, f.table.Fill(shape, i, fill))
 		}
 	}
-	for _, c := range f.facts.Columns { // a new copy would get their earlier values from this generation
+	for _, c := range f.facts.Columns { // a new copy must not get their earlier values
 		if !c.IsDropped && f.Shape.Column(c.Name) != nil && shape.Column(c.Name) == nil {
 			changes = append(changes, core.ValuesChanged.Because(c.Name+" is excluded now"))
 		}
