@@ -124,7 +124,8 @@ func (b *Builder) widen(from *spec.Type, to *column, value any) (_ any, err erro
 			n.IsAutomatic = true // a stored float needs a larger scale
 		}
 		for _, change := range b.changes {
-			if change.Cause != errNearest.cause { // only the user turns decimals into floats
+			// Only the user turns decimals into floats.
+			if change.Cause != errNearest.cause && change.Cause != causeBase64 {
 				return nil, fmt.Errorf("in the column %.200q, %s", change.Column, change.Cause)
 			}
 		}
