@@ -32,6 +32,9 @@ func (t *target) noteDeviations(c *change) {
 		*d = deviations{changed: map[changedColumn]*int64{}, missing: map[string][]string{}}
 	}
 	for _, change := range sh.builder.Changes() {
+		if change.Cause == rows.CauseBase64 && !c.isCaptured {
+			continue
+		}
 		d.total++
 		change.Column = text.Clip(change.Column, 100)
 		if count := d.changed[changedColumn{t.name, change}]; count != nil {

@@ -16,7 +16,10 @@ func testRetypedFloats(f *fixture) {
 }
 
 func testBytesInAStringColumn(f *fixture) {
-	f.open().write(exactRecord(1, edge{`"string"`, `"x"`, ""})).write(exactRecord(2, edge{`"bytes"`, `"AQI="`, ""}))
+	captured := func(id int, e edge) string {
+		return fmt.Sprintf(`{"id":%d}|%s|__debezium.context.taskId=0`, id, edgeRecord(id, map[int]edge{0: e}))
+	}
+	f.open().write(captured(1, edge{`"string"`, `"x"`, ""})).write(captured(2, edge{`"bytes"`, `"AQI="`, ""}))
 	f.want(`{"c0":"x","id":1}`, `{"c0":"AQI=","id":2}`)
 	f.wantDetail("changed values", "c0 (1: the bytes become Base64)")
 }

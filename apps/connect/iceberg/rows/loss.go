@@ -50,8 +50,8 @@ var (
 	errMeaning   = &loss{"the value loses its logical type", coercingColumn}
 )
 
-// causeBase64 is counted, but loses nothing.
-const causeBase64 = "the bytes become Base64"
+// CauseBase64 loses nothing, but makes the copy of a table differ from its source.
+const CauseBase64 = "the bytes become Base64"
 
 // Change describes a value that a row does not have exactly.
 type Change struct {
@@ -115,7 +115,7 @@ func (b *Builder) primitive(c *column, d connect.Data) (any, error) {
 		return nil, err
 	}
 	if kind == spec.String && !c.isChosen && isPlainBytes(d) {
-		b.changes = append(b.changes, Change{Column: c.path, Cause: causeBase64})
+		b.changes = append(b.changes, Change{Column: c.path, Cause: CauseBase64})
 	}
 	if err := c.Type.Check(value); err != nil || kind == spec.String {
 		return value, err
