@@ -95,7 +95,7 @@ func runSuite(t *testing.T, db database) {
 		"floats": testRetypedFloats, "keptFloats": testKeptFloats, "texts": testRetypedToText,
 		"advice": testAdviceKeepsRows, "edition": testEdition05, "renamed": testRenamedSink,
 		"refilled": testNewNameForAnEmptiedTable, "unnoted": testRenamedAtAHeldLevel, "swapped": testSwappedTable,
-		"ordered": testOrderIsAskedOnce,
+		"ordered": testOrderIsAskedOnce, "bytes": testRetypedBytes,
 	} {
 		t.Run(name, func(t *testing.T) {
 			db.T = t

@@ -34,6 +34,23 @@ func (e *Encoding) CheckNearest(d connect.Data, bits int, isKey bool) error {
 	return nil
 }
 
+// CheckBytes judges a captured value that is no string, if only one of the value and its column is
+// binary. The column would store the number 42 as the bytes of "42", or those bytes as 42. Bytes are
+// only counted, since the user can have chosen a column that decodes them.
+func (e *Encoding) CheckBytes(d connect.Data, isForBinary bool) error {
+	_, isText := d.Value.(string)
+	_, isBytes := d.Value.([]byte)
+	isBytes = isBytes && LogicalName(d.Schema) != connect.DecimalName
+	switch {
+	case !e.IsCaptured, isText, isBytes == isForBinary:
+	case isForBinary && e.FollowsTypes:
+		return ErrChanged
+	case isForBinary, LogicalName(d.Schema) == "":
+		e.Count("coerced")
+	}
+	return nil
+}
+
 // spellings has the texts that a column gives back as they are, by PostgreSQL's name for its type.
 var spellings = sync.OnceValue(func() map[string]*regexp.Regexp {
 	const whole, day, clock = `0|-?[1-9]\d*`, `\d{4}-\d\d-\d\d`, `\d\d:\d\d:\d\d(\.\d*[1-9])?`

@@ -119,3 +119,30 @@ func testRetypedToText(db database) {
 		db.want("SELECT v FROM t", "1.50")
 	}
 }
+
+// testRetypedBytes has a source whose column was binary and no longer is, and then the reverse.
+func testRetypedBytes(db database) {
+	binary := db.either("bytea", "longblob")
+	for _, value := range []connect.Data{long(42), double(1.5), decimal("1.50"), typed(connect.TypeBoolean, "", true),
+		typed(connect.TypeInt32, connect.DateName, int32(1)), object("", "x", long(1))} {
+		db.create(binary)
+		k := db.open("t", evolves)
+		k.write(event(1, connect.Bytes([]byte("42"))), "")
+		k.write(event(2, value), "would change the value")
+		k.wantStatus("")
+		db.want("SELECT id FROM t", "1")
+	}
+	for _, c := range []struct {
+		column, setting string
+		value           connect.Data
+	}{
+		{binary, "widen.columns=false", long(42)}, {binary, confluent, long(42)},
+		{"text", evolves, connect.Bytes([]byte("42"))}, {"bigint", evolves, connect.Bytes([]byte("42"))},
+	} {
+		db.create(c.column)
+		k := db.open("t", evolves, c.setting)
+		k.write(event(1, c.value), "")
+		k.wantStatus("coerced:1")
+		db.want("SELECT id FROM t WHERE v = '42'", "1")
+	}
+}

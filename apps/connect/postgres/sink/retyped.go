@@ -72,6 +72,14 @@ func (e encoder) checkKind(c *column, d connect.Data, text []byte) error {
 	return nil
 }
 
+// checkBytes leaves out columns of bits, which take bytes, numbers and booleans alike.
+func (e encoder) checkBytes(c *column, d connect.Data) error {
+	if c.isBits() {
+		return nil
+	}
+	return e.CheckBytes(d, c.kind == "bytea")
+}
+
 // mayRespell reports whether a column keeps the meaning of a text, but perhaps not its spelling.
 func (c *column) mayRespell(text string) bool {
 	scale, hasScale := c.scale()

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -37,7 +38,7 @@ func (e encoder) appendField(dst []byte, c *column, f *dbsink.Field) (_ []byte, 
 		if c.isArray {
 			err = e.checkLiteral(c, f.Schema, f.Exact)
 		} else {
-			err = e.checkValue(c, f.Schema, f.Exact)
+			err = cmp.Or(e.checkBytes(c, f.Data), e.checkValue(c, f.Schema, f.Exact))
 		}
 	case f.Value == nil:
 		return append(dst, `\N`...), nil
@@ -124,7 +125,7 @@ func (e encoder) appendItem(dst []byte, c *column, d connect.Data) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	if err := e.checkKind(c, d, dst[start:]); err != nil {
+	if err := cmp.Or(e.checkKind(c, d, dst[start:]), e.checkBytes(c, d)); err != nil {
 		return nil, err
 	}
 	if _, isFloat := d.Value.(float64); isFloat && c.kind == "float8" {
