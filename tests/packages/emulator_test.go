@@ -56,11 +56,13 @@ func newDesk(t *testing.T, troupe string) desk {
 	must(t, os.WriteFile(d.dir+"/bin/troupe", []byte("#!/bin/sh\nexec "+troupe+` "$@"`+"\n"), 0o755))
 	t.Cleanup(func() {
 		d.stop()
+		if !t.Failed() {
+			return
+		}
 		logs, _ := filepath.Glob(d.dir + "/*.log")
 		for _, log := range logs {
-			if text := read(t, log); t.Failed() {
-				t.Logf("%s:\n%s", filepath.Base(log), text[max(0, len(text)-3000):])
-			}
+			text := read(t, log)
+			t.Logf("%s:\n%s", filepath.Base(log), text[max(0, len(text)-3000):])
 		}
 	})
 	return d
