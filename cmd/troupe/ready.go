@@ -34,7 +34,8 @@ func newReady() *cobra.Command {
 		Long: `Check that a node accepts writes. It requests /readyz, and exits with code 1 and the reason if the node is not ready.
 
 ADDRESS is HOST:PORT of the node's HTTP port, or https://HOST:PORT. If it is not given, $TROUPE_HTTP_LISTENER and
-$TROUPE_HTTP_SECURITY_PROTOCOL decide, or it is localhost:9644. The request has no login, and the certificate is not checked.
+$TROUPE_HTTP_SECURITY_PROTOCOL decide, or it is localhost:9644. If the port has TLS, the request is repeated with HTTPS.
+It has no login, and the certificate is not checked.
 
 --worker checks /health of a connector worker instead, by default at localhost:8083. A worker that asks for a login counts as ready.
 
