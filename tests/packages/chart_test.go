@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -133,26 +134,26 @@ func TestChartHasAProxyOnRequest(t *testing.T) {
 
 type valueSchema struct{ Properties map[string]valueSchema }
 
-// TestChartIsDocumented checks the reference of values, and the chart's version.
+// TestChartIsDocumented checks that each value has a comment, and the chart's version.
 func TestChartIsDocumented(t *testing.T) {
 	var schema valueSchema
-	var defaults object
+	var defaults yaml.Node
 	var about struct{ Version string }
 	for file, into := range map[string]any{"/values.schema.json": &schema, "/values.yaml": &defaults, "/Chart.yaml": &about} {
 		must(t, yaml.Unmarshal([]byte(read(t, chart+file)), into))
 	}
 	contains(t, read(t, "../../node/version.go"), `development = "`+about.Version+`"`)
 	contains(t, read(t, chart+"/Chart.yaml"), "appVersion: "+about.Version+"\n")
-	page := read(t, "../../docs/operate/kubernetes-reference.md")
-	var check func(string, valueSchema, object)
-	check = func(prefix string, schema valueSchema, defaults object) {
-		for name, value := range defaults {
+	var check func(string, valueSchema, *yaml.Node)
+	check = func(prefix string, schema valueSchema, defaults *yaml.Node) {
+		for pair := range slices.Chunk(defaults.Content, 2) {
+			name := pair[0].Value
 			if s := schema.Properties[name]; s.Properties != nil {
-				check(prefix+name+".", s, value.(object))
-			} else if !strings.Contains(page, "\n| `"+prefix+name+"` |") {
-				t.Errorf("docs/operate/kubernetes-reference.md has no row for %s", prefix+name)
+				check(prefix+name+".", s, pair[1])
+			} else if pair[0].HeadComment == "" {
+				t.Errorf("values.yaml has no comment for %s", prefix+name)
 			}
 		}
 	}
-	check("", schema, defaults)
+	check("", schema, defaults.Content[0])
 }
