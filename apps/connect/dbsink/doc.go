@@ -5,11 +5,24 @@
 // its table. A batch of changes becomes a few statements, which run while the next records are
 // decoded. Each transaction ends by storing the offsets.
 //
+// # Connections
+//
+// The URL's parameters that only tune a JDBC driver are ignored, as are the settings for retries
+// and connection pools. Other unknown parameters are refused. Confluent's classes also accept the
+// parameters as settings, such as connection.sslmode. Debezium's connection.username is accepted
+// for connection.user.
+//
+// For PostgreSQL, ssl=true means sslmode=verify-full, or "require" together with the JDBC driver's
+// NonValidatingFactory. Under a Java class, ssl=require means sslmode=require.
+//
 // # Validation
 //
 // Validation checks each target table for rights, row-level security, the columns in pk.fields, and
 // the unique index of an upsert. It finds the tables from a constant table.name.format, or from
 // "topics" and RegexRouter. It cannot foresee tables that depend on the records.
+//
+// With offsets.table.optional, a user without rights on the offsets table writes at least once. The
+// task fails instead if it has used the offsets table before, or if you set offsets.table.name.
 //
 // # Java's classes
 //
@@ -31,7 +44,27 @@
 //   - A truncate fails the task if its topic has several partitions.
 //   - New columns are "jsonb" for Debezium's geometries, and arrays for vectors.
 //
+// Custom naming strategies and credentials providers, primary.key.mode=record_header, CloudEvents,
+// and Debezium's use.time.zone other than UTC are refused.
+//
+// With trust.tables, updates and deletes reach inheriting tables, and triggers see every change. An
+// update that lacks large values inserts its row if that is missing, and counts as "incomplete".
+//
+// # Table names
+//
+// Names are always quoted in SQL. A record is bad if a name is longer than 63 bytes (Confluent's
+// and Aiven's classes truncate table names instead), or if it targets a system table or the offsets
+// table.
+//
+// The task fails before a second topic's first upsert, update or delete in a table. The status only
+// shows "shared table" with tables.merge=warn, and for inserts, pk.mode=kafka, key transforms, and
+// topics that the sink has written before. Formats with ${source.db} are not checked.
+//
 // # Upserts
+//
+// If a table has no unique index on the key's columns, auto.evolve adds the primary key. Rows with
+// null or duplicate keys prevent that. Delete those rows, or all rows if the source will resend the
+// table.
 //
 // An upsert keeps the stored spelling of an equal key, such as 1.0 for 1.00. With pk.mode=kafka, a
 // recreated topic repeats keys, so its upserts replace the old topic's rows.
@@ -50,7 +83,19 @@
 // and 2096, unless it reads as a whole second in early 1970. A time of day or an amount of money
 // does not show its mode.
 //
+// Without a unit header, the column's scale or precision decides what a number or base64 string
+// means. A column that the sink creates holds the raw value.
+//
+// A flattened event needs a __debezium.… header, or a field __op or __deleted. Otherwise it is
+// plain JSON, where text for a "json" column is stored as a JSON string. Because a transform may
+// have changed their unit, numeric times in a flattened event need unit headers or
+// time.precision.mode.
+//
 // # Unchanged large values
+//
+// An update that lacks large values is bad if its row is missing. In a compacted topic it is
+// skipped if a later event has the row, or inserted and counted as "incomplete" if the source no
+// longer has the values.
 //
 // When a key changes, Troupe's source reads the large values again. The create event lacks them if
 // the row is gone by then, or if it comes from Debezium. The sink then moves them from the old row,
@@ -81,6 +126,10 @@
 // Otherwise the row stays, and the sink reports it.
 //
 // # Fencing and recovery
+//
+// A database can lose commits in a restore, in a failover, or with synchronous_commit=off. The sink
+// then reads those records again. Deleting a connector with --purge deletes its rows in the offsets
+// table.
 //
 // Each offset names its table, so that the sink notices a renamed connector or a replaced table. A
 // renamed connector is only reported if the other connector's offset names no table, or if its

@@ -4,6 +4,19 @@
 // Records, the place in the log and the tables' definitions at that place commit together. At every
 // offset, the topics hold the rows that have been read as they were at that place.
 //
+// # Details of settings
+//
+// Under Debezium's class names, a refused heartbeat.action.query is reported, and source.connector
+// follows the class. Under the short names the first fails the task, and the second follows the
+// server.
+//
+// database.server.id must differ from the ID of every other connector and replica.
+// gtid.source.includes and gtid.source.excludes match a server's UUID, or DOMAIN-SERVER in MariaDB.
+// Unknown security properties below "database." and "driver." are refused.
+//
+// On MariaDB, gtid.source.excludes only helps to leave a replica with transactions of its own if
+// that replica writes in its own gtid_domain_id.
+//
 // # Snapshots
 //
 // A snapshot reads each table as it is at one place in the binlog, in key order. After a crash it
@@ -37,12 +50,61 @@
 //
 // The connector remembers the last 1,000 column names that it has seen a table give up.
 //
+// Each event in the schema change topic names one table, also for CREATE INDEX. The parts of a
+// multiple RENAME TABLE have quoted, full names.
+//
+// # Values
+//
+// A field is optional if its column allows NULL, and a Geometry always is. Its schema has the
+// column's default, unless that is an expression. As in Debezium, CURRENT_TIMESTAMP appears there
+// as 1970-01-01.
+//
+// Validation refuses columns in armscii8, dec8, geostd8, hp8, keybcs2, "macce" and swe7. In the
+// East Asian character sets, a user-defined or vendor-specific character stops the task, as do kana
+// and Cyrillic in big5.
+//
+// The setting "converters" names Debezium's built-in converters. Their settings are below NAME.,
+// and a selector lists expressions for DATABASE.TABLE.COLUMN:
+//
+//   - TinyIntOneToBooleanConverter ("selector", length.checker): TINYINT(1) is a boolean; with
+//     length.checker=false, any TINYINT.
+//   - ZeroDateFallbackConverter ("selector", target.types, fallback.date, fallback.datetime,
+//     fallback.timestamp, column.DATABASE.TABLE.COLUMN.fallback): A zero date is null, or the given
+//     value.
+//   - JdbcSinkDataTypesConverter (selector.boolean, selector.real, selector.string,
+//     treat.real.as.double): Booleans are int16, REAL is float64, and strings name their character
+//     set.
+//
+// # Keys and topics
+//
+// A record's key is the primary key, or else the first unique index. Under the short class names,
+// an index with a nullable column does not count, and events without a key go to partition 0 to
+// keep their order. The status lists a nullable key under "key not unique".
+//
+// Two tables that map to the same topic name fail the task until you exclude one. If tables already
+// shared a topic before a takeover, or with topic.collisions=warn, the connector continues and
+// reports "missing rows".
+//
 // # Table sync
 //
 // Tables are read in chunks, and continue after a restart. A table without a key, or with a FLOAT,
 // SET, TEXT or BLOB in its key, is read by one query, which starts over after a restart or a
 // migration. So is a table whose reading a cascade has interrupted. MySQL needs LOCK TABLES to
 // begin that query on a busy table. A MyISAM or Aria table stays locked during it.
+//
+// Tables such as T_new, tmp_T and _alembic_tmp_T inherit the masks and exclusions of T. So does a
+// table that appears while T vanishes in a purged binlog.
+//
+// # Transactions and statements
+//
+// A transaction above 8 MiB is read from the server twice, since only its end shows what was rolled
+// back. Memory does not grow with its size.
+//
+// A change that is logged as a statement fails the task if it writes to a captured table, or if a
+// trigger, view or routine can lead from it to a captured table. The connector sees only their
+// current definitions, and needs SHOW VIEW for views and TRIGGER for triggers. If it finds no such
+// path, it reports the session's format and continues, so the writes of a hidden or dropped trigger
+// have no events.
 //
 // # Offsets
 //

@@ -6,14 +6,52 @@
 // known. The stream first runs up to that place, without the changes of rows that are still unread.
 // The first snapshot, one that resumes, and that of a new table all work in this way.
 //
+// # Class names
+//
+// Beside the main differences, which the manual lists, Debezium's full class name changes these
+// defaults:
+//
+//   - message.key.source=primary_key: The key is the primary key, or else the replica identity or
+//     first unique index. With the short name's replica_identity, it is the primary key unless
+//     deletes only have another index.
+//   - fill.unsent.columns=true: NOT NULL columns that PostgreSQL does not send get their default or
+//     a zero, so a delete has an insert's schema. Otherwise those old values are null.
+//   - snapshot.generated.columns=true: Initial and blocking snapshots have generated columns,
+//     although changes do not.
+//   - stream.new.tables=true: See "New tables" below.
+//   - logical.messages=true: pg_logical_emit_message goes to PREFIX.message, from PostgreSQL 14 on.
+//
+// Under the short name, validation refuses a table that you list by name if it cannot be captured
+// in full, and a key that deletes would lack. A failing heartbeat.action.query fails the task.
+// Under Debezium's name, the status reports these instead. Under that name,
+// publication.autocreate.mode=filtered also adds tables to an existing publication.
+//
 // # Details of settings
+//
+// The connector reads neither the PG* variables nor ~/.pgpass. Characters that a topic cannot have
+// become "_".
+//
+//   - slot.confirm.delay.ms: After a task restarts, the slot stands still for this long.
+//   - replica.identity.autoset.values: It can also name an index, as in
+//     "public.a:FULL,public.b:INDEX b_key".
+//   - snapshot.select.statement.overrides: A query must return the key. After an interruption it
+//     starts over, so rows repeat.
+//   - message.key.columns: The replica identity must include these columns.
+//   - skip.messages.without.change: It needs REPLICA IDENTITY FULL.
+//   - provide.transaction.metadata: BEGIN and END go to PREFIX.transaction. END lists tables in the
+//     order of their first events. A transaction without captured changes has neither record.
+//   - extended.headers.enabled: Troupe's sinks recognize schemaless events by these
+//     __debezium.context.* headers.
 //
 // A chunk of an incremental snapshot also ends at 8,192 rows or 2 MiB. With
 // column.propagate.source.type, an unscaled numeric always has the length 0. Debezium gives it 0 in
 // snapshots, and can give it 131089 otherwise.
 //
-// The refused settings include converters, post.processors, topic.naming.strategy,
-// include.schema.comments, database.initial.statements and notifications to a topic.
+// Unsupported settings that change data are refused by name. They include converters,
+// post.processors, topic.naming.strategy, include.schema.comments, database.initial.statements and
+// notifications to a topic.
+//
+// The sink's troupe_connect_offsets is only captured if you list it by name.
 //
 // # Snapshots
 //
@@ -30,10 +68,17 @@
 // index. The signal fails if it has NULLs, if over 65,536 rows or 32 MiB share a value, or if the
 // surrogate-key is masked or excluded.
 //
-// A table without a key, or with a key of an extension's type, is read in the order of a hash. An
-// interrupted snapshot resumes after its last committed row, unless the key or a hashed column was
-// altered. Rows that were read get their changes as events. The others are read as they are by
-// then.
+// A table without a key, or with a key of an extension's type, is read in the order of a hash, so
+// the server has to sort it. An interrupted snapshot resumes after its last committed row, unless
+// the key or a hashed column was altered. Rows that were read get their changes as events. The
+// others are read as they are by then.
+//
+// A signal's data can have 64 KiB, and all waiting requests 256 KiB.
+//
+// A signal is not the only way to read a table again. With snapshot.after.gaps, you can also remove
+// the table from the publication: ALTER PUBLICATION dbz_publication DROP TABLE orders. If you
+// manage the publication, add the table again. With a publication for all tables or a schema, leave
+// the table out of the connector's lists until "missing deletes" names it.
 //
 // # Unchanged values and special keys
 //
@@ -55,6 +100,10 @@
 // can duplicate a later create. So can every delete after the first 262,144 such keys of a
 // transaction.
 //
+// The connector also completes the updates of a compacted topic. If the table's own topic is
+// missing or its configuration is hidden, topic.creation.default.cleanup.policy decides whether it
+// counts as compacted.
+//
 // # New tables
 //
 // Under Debezium's class name, the publication decides on the changes that a table gets before the
@@ -74,6 +123,25 @@
 //
 // An unlogged partition is not captured, and its table counts as altered after SET LOGGED. If the
 // connector never saw it unlogged, this is only reported.
+//
+// When a table gains a primary key or replica identity, its updates and deletes are captured once
+// the connector has seen that, and "missing deletes" reports the gap. With snapshot.after.gaps, a
+// new key also has the table read again. PostgreSQL refuses SET UNLOGGED for a table that a
+// publication names.
+//
+// A temporary rename does not move a table's changes to another topic. With snapshot.after.gaps, a
+// keyless table's topic gets duplicates if the table returns to the lists or to an earlier name, or
+// replaces one with the same rows.
+//
+// # Slots and gaps
+//
+// A second connector on the same slot is refused, even while the first is paused, and purging it
+// leaves the slot. This does not protect another program's idle slot, or one of another worker
+// group if you created the publication.
+//
+// With snapshot.after.gaps=false, streaming continues after a table's gap. A table is read at most
+// once, and only if snapshot.mode applies to it. A table that takes the name of a captured table is
+// not read.
 //
 // # Detecting migrations
 //
@@ -110,6 +178,20 @@
 //   - A new column in the same table contains that name, as in ssn_new.
 //   - A column of the same type appears just as the protected column disappears.
 //
+// # Limits
+//
+//   - Reading a table or TOAST values fails the task if the user lacks SELECT or row-level security
+//     applies. Grant SELECT and BYPASSRLS.
+//   - With synchronous_standby_names='*', PostgreSQL counts the connector as a standby, which the
+//     status reports. Name your standbys instead.
+//   - Two tables that map to the same topic name fail the task until you exclude one.
+//   - Text that cannot be converted to UTF-8, as in a SQL_ASCII database, fails the task even with
+//     errors.tolerance=all.
+//   - A "numeric" key that is NaN or infinite needs another key schema, which a registry can refuse
+//     for Avro and JSON Schema.
+//   - A partitioned table under its own name needs a primary key for updates and deletes. Each
+//     partition's replica identity must include the key, as it does by default.
+//
 // # Offsets
 //
 // A position has these fields:
@@ -133,7 +215,8 @@
 //   - "requests": The snapshots that signals asked for, and their progress.
 //   - "inherited", only_deletes: The state while a slot is taken over.
 //
-// These rules apply to an offset of Debezium:
+// The connector continues after the last change of Debezium's offset, even within a transaction.
+// These rules apply to such an offset:
 //
 //   - All records of one change share an offset in Debezium. If the last change was a delete or key
 //     change, its tombstone and create are sent again.
