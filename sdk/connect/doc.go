@@ -7,4 +7,13 @@
 //
 // A source gets exactly-once delivery by returning its offsets with its records: both are written
 // in one transaction. A sink gets it by storing the offsets of Flush together with its data.
+//
+// # Rules for connectors
+//
+// A source must acknowledge to the other system only in the Done of a [Batch]. A replaced task
+// cannot commit but may still run, so a sink must keep it from doing harm.
+//
+// A sink that stores offsets in its own system calls SinkTask.Verify to fail after the brokers have
+// lost records, or SinkTask.Rewind to continue after a failover. SinkTask.OrderKeys requests key
+// order.
 package connect

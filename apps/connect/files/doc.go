@@ -63,7 +63,7 @@
 // # Recovery of the sink
 //
 // The sink syncs the file before it commits. The journal .NAME.troupe-journal has the checksums of
-// the uncommitted lines.
+// the uncommitted lines, which keeps the sink from removing another program's data.
 //
 //   - If another program changes the file between an uncommitted write and the restart, nothing is
 //     cut. Those lines can repeat, and the status shows "repeated". They also repeat if the offsets
@@ -74,4 +74,14 @@
 //     rotated or copied since, after a node's files were replaced, or if the task restarts before
 //     all partitions have caught up. Lines are cut off only if the worker has crashed within a
 //     second of the first write after that commit.
+//
+// # Limits
+//
+//   - Files that are gone are remembered, so a directory can be away and return. Beyond 1,000 of
+//     them, each new file makes the source forget the two oldest, which are read again if they
+//     return.
+//   - A compressed file's checksum is at its end, so lines of a damaged one can be written before
+//     the task fails.
+//   - The source ignores batch.size.
+//   - The sink needs a regular file in a directory in which it can create the journal.
 package files

@@ -17,6 +17,12 @@
 //   - an unknown name that looks like a mask, filter or encryption: refused, so that a typo cannot
 //     expose data
 //
+// # Converters
+//
+// A connector that names no converter gets the worker's. Under Troupe's names its own
+// value.converter.* settings are applied on top, and a registry URL among them replaces all of the
+// worker's converter settings.
+//
 // # References to secrets
 //
 // References to other providers are refused, and so are secrets such as ${NAME}, $NAME and {{ NAME

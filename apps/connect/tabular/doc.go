@@ -10,6 +10,8 @@
 // above the header, also PowerShell's #TYPE, a Markdown fence, blanks around names, empty rows and
 // trailing columns. Line breaks in quotes become LF.
 //
+// UTF-32 is refused by its byte order mark.
+//
 // # Finding the header
 //
 // The first 50 rows decide the separator and the header. If two separators or two headers fit, or

@@ -8,6 +8,12 @@
 // describe-configs on a topic that it writes, a task assumes that max.message.bytes is 1 MB. On one
 // that it reads, it assumes that delete.retention.ms is a day.
 //
+// # Where a sink begins
+//
+// With consumer.override.auto.offset.reset=latest, a sink that has no offset at all begins at the
+// ends of its topics. Partitions that appear later are read from their start, unless the sink has
+// had none so far and is not running.
+//
 // # States and counters
 //
 // A task stays FAILED until it has copied records, or has run for 3 seconds. A finished source is
@@ -19,6 +25,15 @@
 // minute. The count of skipped records outlasts restarts and pauses, and the other counts begin
 // again. A sink counts a record again if it reads it again after a failure. Its lag ends at a
 // partition's first open transaction.
+//
+// # Key order
+//
+// A task that merges a topic keeps at least one batch of each partition in memory, and watches a
+// sample of recent keys for timestamps that contradict their order.
+//
+// A compacted topic counts as grown once its old keys are outside the partitions that the usual
+// clients choose. If the sink goes on, the detail "deleted rows" stays until the worker or the
+// connector restarts.
 //
 // # Reports of missed records
 //

@@ -6,6 +6,19 @@
 // An error names the field, but never its value. Warnings that any record can cause are logged on
 // the 1st, 2nd, 4th, 8th occurrence and so on, with a count.
 //
+// # Class names
+//
+// The manual has the main differences between a short and a full Java name. These are the others:
+//
+//   - Unknown settings are refused under a short name. Under a full name they are ignored with a
+//     warning, unless the name suggests a filter or protection. Confluent's transforms refuse them.
+//   - The key field of ToLogicalTopicRouter is __dbz__physicalTableIdentifier under the short name,
+//     and __dbz__sourceIdentifier under the full one.
+//   - ExtractNewRecordState drops a logical decoding message under the short name, and passes it
+//     unchanged under the full one.
+//   - A null or empty route.by.field column makes a bad record under the short name. Under the full
+//     one the topic stays.
+//
 // # Older settings of ExtractNewRecordState
 //
 // Debezium 3.2 and later ignore delete.handling.mode ("drop", "rewrite" or "none") and
@@ -16,6 +29,12 @@
 //
 // The settings drop.fields.header.name, and Debezium 1's add.source.fields and operation.header,
 // are refused.
+//
+// # TimezoneConverter
+//
+// TimezoneConverter takes converted.timezone, such as Europe/Paris or +02:00. In both rows of an
+// event with a schema, zoned times get that offset, and timestamps without a zone are read as its
+// local time. include.list and exclude.list are refused.
 //
 // # Iceberg's transforms
 //
@@ -35,6 +54,16 @@
 //     strings. With json.root=true, the whole object becomes the map "payload".
 //
 // # Outbox event router
+//
+// A value of route.by.field that does not match route.topic.regex is used as the topic. The record
+// has the time of capture, unless table.field.event.timestamp names a "timestamp" or "timestamptz"
+// column. The column in table.field.event.schema.version must be an integer.
+//
+// Updates are skipped, and logged at the level in table.op.invalid.behavior, "warn" or "error".
+// With "fatal" they are bad records.
+//
+// Expansion keeps null fields with table.json.payload.null.behavior=optional_bytes, and empty
+// arrays with table.json.payload.empty.array.behavior=optional_string.
 //
 // Expansion rounds fractions to float64. As in Debezium, a payload stays a string, with a warning,
 // if it is not a JSON object, has an integer beyond 64 bits, or mixes types in an array. [1, 2.5]
@@ -76,4 +105,8 @@
 //   - MaskField and HeaderFrom pass tombstones. InsertHeader writes its value exactly as
 //     configured.
 //   - The flattened field names of one record may total 16 MiB.
+//   - These are bad records, where Java writes a wrong value: a number outside the range of its new
+//     type, a date such as 30 February, an offset, zone or PM that "format" lacks, a two-digit year
+//     for "yyyy", a format with a letter in the wrong case (YYYY-MM-DD, HH:MM), and two fields that
+//     get the same name from Flatten or "renames".
 package transform

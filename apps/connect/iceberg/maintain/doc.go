@@ -29,6 +29,15 @@
 // abandoned if the other program has deleted or moved any of its rows, or has rolled the table
 // back.
 //
+// # Expiring snapshots
+//
+// Other branches than the sink's, and snapshots that are staged or rolled back, expire only by age.
+// A REST catalog cannot protect a tag that is created at the moment when its snapshot expires.
+//
+// Old metadata files belong to the catalog. Unless the table has
+// write.metadata.delete-after-commit.enabled, the sink sets it to "true" after 90 versions, so that
+// the catalog deletes them.
+//
 // # Deleting files
 //
 // The sink deletes a file only if all of this holds:
