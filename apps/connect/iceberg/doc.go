@@ -9,7 +9,7 @@
 //
 // With route.moves.rows, a record deletes its key from the other tables. With dynamic routing,
 // these are the tables written since the offsets were last set, of which there must be at most
-// 1,000. Without that setting, a task looks for shared keys in up to 8 tables.
+// 1,000. Without route.moves.rows, a task looks for shared keys in up to 8 tables.
 //
 // # Renamed connectors
 //

@@ -143,7 +143,7 @@
 // date or timestamp, whose unit may come from the header __troupe.unit.FIELD. A CDC delete uses the
 // field in "before", or else the record's timestamp.
 //
-// Other text needs timestamp.format, and is in "timezone" unless it has a zone.
+// A text in another format needs timestamp.format, and is in "timezone" unless it has a zone.
 //
 // # Aiven's sink
 //
@@ -161,6 +161,10 @@
 // {{start_offset}} is always the object's own first offset, and a leading slash is dropped. In Avro
 // and Parquet, headers are always a map of strings or bytes, and a map value stays one column
 // without the envelope.
+//
+// A template with {{key}} but no {{start_offset}} keeps the latest record of each key, and is the
+// one case in which objects are overwritten. Delivery is then at least once, and a task that
+// freezes during an upload can overwrite its successor's newer object.
 //
 // # Aiven's source
 //

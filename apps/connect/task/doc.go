@@ -8,7 +8,7 @@
 // describe-configs on a topic that it writes, a task assumes that max.message.bytes is 1 MB. On one
 // that it reads, it assumes that delete.retention.ms is a day.
 //
-// # Where a sink begins
+// # The first offsets of a sink
 //
 // With consumer.override.auto.offset.reset=latest, a sink that has no offset at all begins at the
 // ends of its topics. Partitions that appear later are read from their start, unless the sink has
@@ -25,6 +25,9 @@
 // minute. The count of skipped records outlasts restarts and pauses, and the other counts begin
 // again. A sink counts a record again if it reads it again after a failure. Its lag ends at a
 // partition's first open transaction.
+//
+// If a killed task is not restarted, its open transaction can delay the start of others for 40
+// seconds.
 //
 // # Key order
 //

@@ -44,6 +44,9 @@
 // Texts for floats and for decimals of under 65 digits, padded seconds, and JSON documents are only
 // counted. If the source has decimal.handling.mode=string, set that in the sink too.
 //
+// MySQL's "json" can change the last digit of a double with over 15 digits or a large exponent. A
+// "longtext" column keeps it.
+//
 // # Transactions
 //
 // Each batch commits together with its offsets, and runs again after a deadlock. The sink commits

@@ -26,6 +26,9 @@
 // Under Debezium's name, the status reports these instead. Under that name,
 // publication.autocreate.mode=filtered also adds tables to an existing publication.
 //
+// With other.types.mode=debezium, the default there, unknown types are left out, or are bytes with
+// include.unknown.datatypes=true.
+//
 // # Details of settings
 //
 // The connector reads neither the PG* variables nor ~/.pgpass. Characters that a topic cannot have
@@ -52,6 +55,8 @@
 // notifications to a topic.
 //
 // The sink's troupe_connect_offsets is only captured if you list it by name.
+//
+// If column.truncate.to.N.chars splits a character, its half becomes "?".
 //
 // # Snapshots
 //
@@ -178,6 +183,15 @@
 //   - A new column in the same table contains that name, as in ssn_new.
 //   - A column of the same type appears just as the protected column disappears.
 //
+// # Smaller differences from Debezium
+//
+//   - Unchanged TOAST values are read from the table after a key change and for compacted topics.
+//     Their placeholder is never masked or truncated.
+//   - A mask or hash wins over truncation and type propagation for the same column, and survives a
+//     rename.
+//   - "box", "circle", "line", "lseg", "path", "polygon" and "sparsevec" arrive as text. All arrays
+//     of supported types are included.
+//
 // # Limits
 //
 //   - Reading a table or TOAST values fails the task if the user lacks SELECT or row-level security
@@ -226,4 +240,8 @@
 //     starts its current table over. A blocking one is reported.
 //   - If the slot is ahead of the offset, as Debezium's driver can leave it, a connector under
 //     Debezium's name continues at the slot and reports that.
+//
+// Without an offset, the changes that wait in an existing slot are delivered before the snapshot.
+// If the connector created the publication, as after "offsets reset", only the deletes are, and
+// with initial_only nothing is. Tables without a key just get the snapshot.
 package capture

@@ -15,6 +15,10 @@
 // varying" for bits, and "jsonb" for geometries other than points. An existing "geometry" or
 // "geography" column gets EWKB. A BOOLEAN fits "boolean" and "smallint".
 //
+// Under Debezium's class, Debezium's dates, times and intervals get "date", time(6), timestamp(6),
+// timestamptz(6) and "interval". UUIDs, JSON and bits get "uuid", "json" and bit(n) there, and
+// "text", "text" and "bytea" under Confluent's and Aiven's classes.
+//
 // # Existing tables
 //
 // PostgreSQL cannot update a GENERATED ALWAYS identity, so the sink deletes and reinserts the row.
