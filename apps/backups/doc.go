@@ -35,6 +35,11 @@
 //   - A backup and a restore warn if one of the cluster's own tiered objects is missing. Every
 //     backup fails if it has to copy damaged records, or while a tiered partition's newest object
 //     is damaged.
+//   - A new backup replaces missing objects automatically, and damaged ones with --full. Neither
+//     repairs the cluster's own tiered objects, which only verify reads.
+//   - Once a cluster has started with a URL as its remote.storage.url, no other cluster can write
+//     backups there. To undo that for a location without tiered data, shut the cluster down
+//     permanently and delete claims/.
 //   - With --json, verify prints one object for each backup.
 //
 // # Checks of a restore
@@ -58,14 +63,26 @@
 //   - The topic had ACLs, and the cluster has no authorizer or allow.everyone.if.no.acl.found would
 //     open it to everyone.
 //
-// The warning about schema IDs covers the topic's -key and -value subjects. The warning about
-// retention names the queues whose saved settings keep or dead-letter unfinished jobs. Dead letters
-// without a copy of their job can be redriven, also if their topic was deleted and restored, unless
-// the job's timestamp is later than the letter's.
+// A warning lists the schema IDs of the topic's -key and -value subjects that the registry lacks or
+// uses for other schemas. The warning about retention names the queues whose saved settings keep or
+// dead-letter unfinished jobs. Dead letters without a copy of their job can be redriven, also if
+// their topic was deleted and restored, unless the job's timestamp is later than the letter's.
 //
 // A later run continues each partition from the same backup, and is refused if nothing is left to
 // do. A damaged topic is not created or stays closed. The others are restored, and the command
 // lists the damaged offsets and object and exits with 1.
+//
+// # What a restore changes
+//
+//   - The topics of a partial backup are restored as single topics. With --id alone, its schemas
+//     are restored too, unless the cluster has its own.
+//   - An existing _schemas that never held a record is replaced.
+//   - The initial administrator from sasl.jaas.config keeps its password if the restore uses that
+//     password.
+//   - A warning names the settings that the cluster does not know.
+//   - If the new cluster's defaults retain less, each topic gets the old retention.ms,
+//     retention.bytes or cleanup.policy as an override, with a warning.
+//   - A tiered JetStream stream reads all its records once before it serves NATS clients.
 //
 // # Pruning
 //

@@ -1,10 +1,24 @@
 // Package manifest reads and writes the files of `troupe apply` and `troupe export`. It reads
 // Troupe's own form and Strimzi's resources, and never uses the network.
 //
+// Strimzi's resources can have the versions v1, v1beta2, v1beta1 and v1alpha1.
+//
+// In a folder, links are followed and names that begin with a dot are skipped, so a mounted
+// ConfigMap works. Unknown keys and unrelated YAML files are errors.
+//
 // Files are UTF-8 or UTF-16, with or without a BOM, with any line ends and any number of documents.
-// For the size limit, YAML nodes are counted by punctuation, also in inline schemas. Each use of an
+// All files together have at most 64 MiB, including schemas, and 500,000 YAML nodes: keys, values,
+// items and comments. Nodes are counted by punctuation, also in inline schemas. Each use of an
 // anchor counts. Up to 1,000 errors are reported at once. A syntax error hides later errors in its
 // file.
+//
+// # Harmless input
+//
+// Some input only gets a note. That covers message.format.version, message.downconversion.enable
+// and message.timestamp.difference.max.ms for brokers that lack them, as Kafka 4 does. It covers
+// Strimzi's listOffsets, alterOffsets and version, and an autoRestart that limits restarts. An ACL
+// that can have no effect, such as write on a group or the topic orders*, is stored as Kafka stores
+// it. An ACL may be repeated.
 //
 // # Values of settings
 //
