@@ -14,6 +14,10 @@
 // far each name has come. A job restores, while init containers hold back the pods that would
 // create topics or make backups. In a recovery, an init container holds back each node and reports
 // its volume. The operator chooses the survivors, and lets one pod execute the confirmed plan.
+//
+// If another survivor turns up before the confirmation, there is a new plan with a new code. A
+// recovery is refused while the cluster has its quorum or any pod is ready, and the nodes then only
+// get a rolling restart. Its name is used up, so it has no effect in a later outage.
 package kubernetes
 
 // Annotations that the chart or the user sets on the StatefulSet.

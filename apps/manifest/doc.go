@@ -4,13 +4,27 @@
 // Strimzi's resources can have the versions v1, v1beta2, v1beta1 and v1alpha1.
 //
 // In a folder, links are followed and names that begin with a dot are skipped, so a mounted
-// ConfigMap works. Unknown keys and unrelated YAML files are errors.
+// ConfigMap works.
 //
 // Files are UTF-8 or UTF-16, with or without a BOM, with any line ends and any number of documents.
 // All files together have at most 64 MiB, including schemas, and 500,000 YAML nodes: keys, values,
 // items and comments. Nodes are counted by punctuation, also in inline schemas. Each use of an
 // anchor counts. Up to 1,000 errors are reported at once. A syntax error hides later errors in its
 // file.
+//
+// # Unread input
+//
+// Unknown keys, misspelled kinds, unrelated YAML files and broken links are errors. So is an empty
+// file or pipe after -f, because a failed render leaves just that. A JSON file of any size whose
+// top keys are unrelated is skipped with a note. The following counts as unread input:
+//
+//   - An empty folder, a file without resources, or a section with nothing below it. An empty list
+//     shows that this is intended.
+//   - A kustomization.yaml, unless it only lists files that are read anyway.
+//   - A file such as topics.yaml.tpl, and resources in a hidden file or under another ending,
+//     except .md.
+//   - Resources within another object, such as a ConfigMap.
+//   - With --strimzi-cluster NAMESPACE/NAME, a resource of that cluster without a namespace.
 //
 // # Harmless input
 //
