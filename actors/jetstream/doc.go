@@ -13,20 +13,47 @@
 // are unset and set again, durable consumers continue where they were, and removed messages stay
 // hidden. A topic that is deleted and recreated inherits nothing.
 //
-// In a topic with several partitions, sources are copied into the first one. A scheduled message
-// stays in the partition of its schedule.
+// A stream's info shows the partition's leader, its followers, and how many messages each of them
+// lacks. While a transaction is open, consumers and requests get the messages before its first
+// record, even after a restart. A record of a Kafka client that is too large for NATS clients still
+// counts as pending.
+//
+// # Several partitions
+//
+// A topic with several partitions appears as one stream for each, such as orders:1. These streams
+// have some restrictions:
+//
+//   - An update of orders:1 can change only that partition's replicas.
+//   - One of these streams can be purged, but not deleted.
+//   - A backup of one of them is refused, since a restore makes a topic with one partition.
+//   - Sources are copied into the first partition. A scheduled message stays in the partition of
+//     its schedule.
+//   - A stream that another one copies cannot get a second partition.
+//
+// When partitions are added, a message that is published while the nodes learn the new number can
+// be stored in both its old and its new partition, or in neither.
 //
 // # Failover
 //
 // A new leader can differ from the old one in these ways:
 //
+//   - Acknowledgement timers restart, while the delay of a negative acknowledgement is kept.
 //   - After a crash, the records that Kafka clients wrote in the last half second have their age
 //     reset.
 //   - A stream with interest retention may keep the last messages that no consumer wanted, until a
 //     consumer is deleted or gets another filter.
 //   - A message that max_bytes has removed in the last second returns if there is room for it.
 //
+// Open pulls end as soon as the new leader serves. Some clients, such as those of a leaf node, only
+// continue when their pull expires or they miss heartbeats.
+//
+// After a start, a node is ready before its streams have read their state. That usually takes some
+// tens of milliseconds, during which a publish can get "no responders".
+//
 // # Tiered streams
+//
+// The index of all messages stays on each replica's disk, with about 16 bytes for each besides the
+// subjects.
 //
 // After a restart or a change of leader, a stream reads from the object store only the uploaded
 // records of its duplicate window, if that has message IDs. After a crash it also reads the records

@@ -20,7 +20,9 @@
 // can one batch with max_msgs_per_subject. No message is removed for them. A topic that a Kafka
 // client has created refuses no record, and its stream keeps them all.
 //
-// Unlike Kafka, compaction keeps the last record without a key while the topic is a stream.
+// In a compacted topic with min.compaction.lag.ms, the earlier messages of a key stay until
+// compaction removes them, except in a bucket. Compaction by key does not wait for the duplicate
+// window. Unlike Kafka, compaction keeps the last record without a key while the topic is a stream.
 //
 // A deleted key of a bucket is a tombstone. When compaction removes it, NATS clients keep a DEL
 // marker until the replica's index is rebuilt.
