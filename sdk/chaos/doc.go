@@ -18,6 +18,27 @@
 // The function runs in a bubble of testing/synctest. It must end what it starts, and reaches
 // nothing outside: no real socket, and no channel, timer or context that was made elsewhere.
 //
+// # What is simulated
+//
+// Go cannot end or stop goroutines from outside, so chaos intercepts a copy's connections and its
+// calls of Copy.Do instead. It does not prevent other writes to your variables, and the timers of a
+// paused copy still fire. Computation takes no virtual time, so use time.Sleep to model slow work.
+//
+// Nodes have no racks. To imitate the loss of a zone, kill or partition one node of three.
+//
+// JetStream's streams and consumers are Troupe's own code. The NATS server in front of them is a
+// model: it has subjects, queue groups and requests, but no logins or limits, and Partition does
+// not separate its clients from each other.
+//
+// # Speed
+//
+// Every request costs real time, so a client that retries without a pause makes a seed slow. A
+// plain franz-go consumer does this after RecreateTopic, if it ignores UNKNOWN_TOPIC_ID and polls
+// again.
+//
+// A process runs one simulation at a time. Parallel tests take turns, and use one processor
+// meanwhile. Run two processes to use two processors.
+//
 // # Reports
 //
 // The report starts with the needed faults, or with "fails without any fault". It then lists that

@@ -24,6 +24,10 @@
 // string that is not UTF-8. A number that is read or written as a float is rounded. With the option
 // Text, it can become infinite.
 //
+// Avro records are resolved one at a time. So after a change of the type, only those records fail
+// that have a null, a union branch or an enum symbol that the reader's type lacks. The error names
+// the field and the fix.
+//
 // A codec finds the schema ID at the start of a record or in its header. It cannot decode a record
 // of another format, nor any of these:
 //
@@ -38,4 +42,8 @@
 // compressed schema (49 bytes for three fields), so both older and newer versions of the type can
 // read it. A map without a schema is stored with the Go types of its values. A OneOf row also
 // records its case.
+//
+// The bytes of a key with a schema change with each version, so stream applications compare such
+// keys by value. To switch to plain keys, use Encoded(sdk.JSON[K](), values).Repartition(name)
+// after From.
 package schema
