@@ -14,15 +14,22 @@
 // the topic's context is searched.
 //
 // A record's name is the full name of its Avro type or Protobuf message, or the title of its JSON
-// Schema. Plain JSON needs TopicNameStrategy.
+// Schema. Plain JSON needs TopicNameStrategy, and is checked against a new version within a second.
 //
 // A schema is accepted as soon as any node has answered its registration. A permanent deletion
 // takes effect within a second.
+//
+// Validation of the payload refuses one that a serializer has encrypted as a whole. With acks=0, a
+// refusal closes the connection, and the node logs the reason. While _schemas has no leader, each
+// connection waits once, for up to 5 s, before its records with known schemas are accepted.
 //
 // With access control, a refusal describes the schema of another topic only to a producer that may
 // describe that topic.
 //
 // # Messages of NATS clients
+//
+// A message's schema header is URL-encoded. It is stored in binary, as Kafka's clients read it, and
+// NATS clients get it escaped.
 //
 // Publishes, puts in a bucket and the chunks of objects are checked. Other operations have these
 // rules:
@@ -36,6 +43,6 @@
 //   - A schedule is a record itself, and needs a valid value. Each message that it publishes is
 //     checked, and tried again every 10 s.
 //   - Counters are refused because the stream writes their values itself.
-//   - A mirror or source waits until the schema is registered or the setting lowered. It skips only
-//     the messages that its origin removes meanwhile.
+//   - A mirror or source waits until the schema is registered or the setting lowered, and shows the
+//     reason in the stream's info. It skips only the messages that its origin removes meanwhile.
 package validation
