@@ -76,7 +76,7 @@ type Remedy struct {
 // Reason names a kind of cause for programs. The values do not change.
 type Reason string
 
-// Reasons. docs/operate/explain.md describes them.
+// Reasons. docs/operate/doctor-reference.md describes them.
 const (
 	ReasonNoCoordinator      Reason = "no-coordinator"
 	ReasonBlockedRebalance   Reason = "blocked-rebalance"
