@@ -173,7 +173,8 @@ func TestIdlePartitionsMakeRoomForProducers(t *testing.T) {
 	for id := range int64(100) {
 		c.produce(job, "old", 1e6+id)
 	}
-	c.restart("producer.state.max.bytes=16384", "producer.id.protection.ms=1000")
+	// A topic that can be undeleted would keep its producers.
+	c.restart("producer.state.max.bytes=16384", "producer.id.protection.ms=1000", "deleted.topic.retention.ms=0")
 	job = c.client("job")
 	if offset, err := c.produce(job, "old", 1e6+99); offset != 99 {
 		t.Fatalf("the retry gets offset %d and %v", offset, err)
