@@ -351,11 +351,12 @@ func simulatorJobs() []*job {
 //   - long tests that have a single goroutine;
 //   - a test that meets a race within nats-server 2.15.2: when a leaf node connects, it reads the
 //     weight of a queue group that another connection may be storing;
+//   - a get of 16 MiB, which the detector slows tenfold, beyond the time that a node allows it;
 //   - tests on sdk/chaos, whose virtual clock orders goroutines unseen by the detector;
 //   - faults of the disk under Pebble, whose race build asserts that no compaction fails.
 func raceJobs() []*job {
 	const skip = "Alloc|AreCheap|^Test(LeafNodeOfCluster|ACrashWhileMarkersAreRemoved|ACrashAtEveryStepOfAPass|" +
-		"OnlyDamagedBatchesAreLost|DoctorOverTime)$"
+		"OnlyDamagedBatchesAreLost|DoctorOverTime|LargestMessageCanBeRead)$"
 	few := "TROUPE_FULL=" + amount("0", "1")
 	return slices.Concat(
 		group(job{name: "race", variant: race, skip: skip, needs: "race-build"},
