@@ -43,6 +43,8 @@ type Ledger struct {
 	lastBackup string
 	// seen has the tiered partitions at the last round.
 	seen map[message.PartitionID]point
+	// fitNodes are the nodes that were alive and not on probation at the last round.
+	fitNodes []message.NodeID
 	// marks are those of the tiers that partitions and pins had in the last pass.
 	marks map[logview.Tier]Marks
 	// known has the versions that partitions' tiers have referred to, where the name of an object
@@ -98,6 +100,7 @@ func (l *Ledger) Begin(img *image.Image, interval time.Duration, now time.Time) 
 	}
 	l.lastRound = now
 	l.noteChangedPartitions(img, now)
+	l.noteReturnedNodes(img, now)
 	l.noteBackup(img)
 	l.pass.full = l.fullDue(now)
 	if l.pass.full {
@@ -120,6 +123,22 @@ func (l *Ledger) noteRemovedTopics(img *image.Image, now time.Time) {
 		l.lastChange = now
 		if len(l.removed) <= maxTopicListings {
 			l.removed = append(l.removed, id)
+		}
+	}
+}
+
+// noteReturnedNodes counts a node's return as a change. A node that was frozen, or whose disk hung,
+// can finish an upload long after it has lost the leadership.
+func (l *Ledger) noteReturnedNodes(img *image.Image, now time.Time) {
+	before := l.fitNodes
+	l.fitNodes = nil
+	for b := range img.Brokers() {
+		if !img.Fit(b.ID) {
+			continue
+		}
+		l.fitNodes = append(l.fitNodes, b.ID)
+		if before != nil && !slices.Contains(before, b.ID) {
+			l.lastChange = now
 		}
 	}
 }
