@@ -16,7 +16,7 @@
 // # What more partitions would harm
 //
 // Client.PreviewGrowth, like the command and the console, recognizes what depends on a topic's keys
-// by these signs. It also says what it could not read.
+// by these signs. It also reports what it could not read.
 //
 //   - Compaction: cleanup.policy, if there are records.
 //   - A database capture: Debezium's headers or JSON envelope in recent records.

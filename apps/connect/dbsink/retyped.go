@@ -35,8 +35,8 @@ func (e *Encoding) CheckNearest(d connect.Data, bits int, isKey bool) error {
 }
 
 // CheckBytes judges a captured value that is no string, if only one of the value and its column is
-// binary. The column would store the number 42 as the bytes of "42", or those bytes as 42. Bytes are
-// only counted, since the user can have chosen a column that decodes them.
+// binary. The column would store the number 42 as the bytes of "42", or those bytes as 42. Bytes
+// are only counted, since the user can have chosen a column that decodes them.
 func (e *Encoding) CheckBytes(d connect.Data, isForBinary bool) error {
 	_, isText := d.Value.(string)
 	_, isBytes := d.Value.([]byte)

@@ -76,7 +76,7 @@ func (e *encoder) appendField(dst []byte, c *column, f *dbsink.Field) (_ []byte,
 	dst, err = e.appendLiteral(dst, c, dst[start:end:end])
 	if text, isText := f.Value.(string); isText && err == nil {
 		err = e.checkSpelling(c, text)
-	} else if err == nil && c.family != bitFamily && c.kind != "vector" { // both take bytes and numbers
+	} else if err == nil && c.family != bitFamily && c.kind != "vector" { // they take both
 		err = e.CheckBytes(f.Data, c.family == bytesFamily)
 	}
 	if err != nil {
