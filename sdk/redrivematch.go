@@ -5,23 +5,32 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"strings"
+
+	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 )
 
-// contradicts reports whether a letter's key or value cannot be an original's that was serialized
-// anew. Parts in different formats cannot be compared, and do not contradict each other.
-func contradicts(letter, original []byte) bool {
+// countChanges counts the values in a letter's key or value that differ from an original's, beyond
+// what serializing anew explains. Parts in different formats cannot be compared, and have none.
+func countChanges(letter, original []byte) int {
 	if len(letter) == 0 || len(original) == 0 || bytes.Equal(letter, original) {
-		return len(letter) != len(original)
+		return oneIf(len(letter) != len(original))
 	}
 	serialized, isJSON := parseJSON(letter)
 	if !isJSON {
-		return !haveOtherSchemas(letter, original)
+		return oneIf(!haveOtherSchemas(letter, original))
 	}
 	value, _ := parseJSON(original)
 	if text, isQuoted := serialized.(string); isQuoted {
-		return text != value && text != string(original) && text != base64.StdEncoding.EncodeToString(original)
+		return oneIf(text != value && text != string(original) && text != base64.StdEncoding.EncodeToString(original))
 	}
-	return valuesContradict(serialized, value)
+	return countChangedValues(serialized, value)
+}
+
+func oneIf(condition bool) int {
+	if condition {
+		return 1
+	}
+	return 0
 }
 
 func parseJSON(text []byte) (value any, isJSON bool) {
@@ -33,37 +42,34 @@ func parseJSON(text []byte) (value any, isJSON bool) {
 
 // haveOtherSchemas reports whether two parts begin with different IDs of a schema registry.
 func haveOtherSchemas(a, b []byte) bool {
-	const prefix = 5
-	return min(len(a), len(b)) >= prefix && a[0] == 0 && b[0] == 0 && !bytes.Equal(a[:prefix], b[:prefix])
+	first, _, hasFirst := wire.Cut(a)
+	second, _, hasSecond := wire.Cut(b)
+	return hasFirst && hasSecond && first != second
 }
 
-// valuesContradict compares only values of the same JSON type at the same place, since a class can
-// lack or add fields, and give them other types.
-func valuesContradict(a, b any) bool {
+// countChangedValues compares only values of the same JSON type at the same place, since a class
+// can lack or add fields, and give them other types.
+func countChangedValues(a, b any) (count int) {
 	switch a := a.(type) {
 	case map[string]any:
 		fields, _ := b.(map[string]any)
 		for name, value := range a {
-			if valuesContradict(value, fields[name]) {
-				return true
-			}
+			count += countChangedValues(value, fields[name])
 		}
 	case []any:
 		items, isArray := b.([]any)
+		count = oneIf(isArray && len(a) != len(items))
 		for i := range min(len(a), len(items)) {
-			if valuesContradict(a[i], items[i]) {
-				return true
-			}
+			count += countChangedValues(a[i], items[i])
 		}
-		return isArray && len(a) != len(items)
 	case json.Number:
-		return isOther(a, b) && !isRespelled(a, b.(json.Number))
+		return oneIf(isOther(a, b) && !isRespelled(a, b.(json.Number)))
 	case string:
-		return isOther(a, b)
+		return oneIf(isOther(a, b))
 	case bool:
-		return isOther(a, b)
+		return oneIf(isOther(a, b))
 	}
-	return false
+	return count
 }
 
 func isOther[T comparable](a T, b any) bool {

@@ -2,7 +2,7 @@ package sdk
 
 import "testing"
 
-func TestALetterContradictsOnlyOtherRecords(t *testing.T) {
+func TestSerializingAnewIsNoChange(t *testing.T) {
 	for _, c := range []struct{ letter, original, other string }{
 		{"k30", "k30", "k32"},
 		{"", "", "k"},
@@ -17,7 +17,8 @@ func TestALetterContradictsOnlyOtherRecords(t *testing.T) {
 		{"9007199254740993", " 9007199254740993", "9007199254740992"},
 		{"\x00\x00\x00\x00\x01a", "\x00\x00\x00\x00\x02ab", "\x00\x00\x00\x00\x01b"},
 	} {
-		if contradicts([]byte(c.letter), []byte(c.original)) || !contradicts([]byte(c.letter), []byte(c.other)) {
+		letter := []byte(c.letter)
+		if countChanges(letter, []byte(c.original)) != 0 || countChanges(letter, []byte(c.other)) != 1 {
 			t.Errorf("%q must match %q, and not %q", c.letter, c.original, c.other)
 		}
 	}

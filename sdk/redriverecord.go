@@ -70,9 +70,14 @@ func (r *redrive) groupRecord(ctx context.Context, from *kgo.Record, letter *Let
 }
 
 // source returns the record at the place that a letter names, or nil if it is gone.
-func (r *redrive) source(ctx context.Context, letter *Letter) (found *kgo.Record, err error) {
+func (r *redrive) source(ctx context.Context, letter *Letter) (*kgo.Record, error) {
+	return r.recordAt(ctx, letter.Topic, letter.Partition, letter.Offset)
+}
+
+func (r *redrive) recordAt(ctx context.Context, topic string, partition int32, offset int64) (
+	found *kgo.Record, err error) {
 	err = r.client.persist(ctx, func(ctx context.Context) (err error) {
-		found, err = r.picker.At(ctx, letter.Topic, letter.Partition, letter.Offset)
+		found, err = r.picker.At(ctx, topic, partition, offset)
 		return fault.WithRemedy(err)
 	})
 	return found, err

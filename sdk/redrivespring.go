@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,8 +18,12 @@ const (
 	springValueType = "__TypeId__"
 )
 
+// neighboursMax limits the records on each side of an original that are compared with its letter.
+const neighboursMax = 100
+
 // springRecord returns the original of a letter if it still exists. Spring serializes a letter
-// anew, which drops the fields that the listener's class lacks, and can add quotes.
+// anew, which drops the fields that the listener's class lacks, and can add quotes. It returns nil
+// if it has set the letter's Err.
 func (r *redrive) springRecord(ctx context.Context, from *kgo.Record, letter *Letter) (*kgo.Record, error) {
 	original, err := r.source(ctx, letter)
 	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
@@ -27,15 +32,23 @@ func (r *redrive) springRecord(ctx context.Context, from *kgo.Record, letter *Le
 	record := *from
 	h := headersOf(from)
 	millis, err := h.number(lastHeader(from, h.timestamp), 64)
-	// A topic that was created again has another record at the offset. After an import or a copy,
-	// that can be a neighbour from the same millisecond.
+	// A topic that was created again has another record at the offset.
 	if original == nil || err != nil || original.Timestamp.UnixMilli() != millis ||
-		contradicts(from.Key, original.Key) || contradicts(from.Value, original.Value) {
-		r.note("some originals in %s are gone, have other values or may not be read: their letters return as "+
+		countChanges(from.Key, original.Key) > 0 {
+		r.note("some originals in %s are gone, have other keys or may not be read: their letters return as "+
 			"Spring has serialized them, which can drop fields and add quotes", letter.Topic)
 		record.Key = unquoteSpringBytes(&record, springKeyType, from.Key)
 		record.Value = unquoteSpringBytes(&record, springValueType, from.Value)
 		return &record, nil
+	}
+	rival, err := r.findRival(ctx, from, original)
+	if err != nil {
+		return nil, err
+	}
+	if rival != nil {
+		letter.Err = fmt.Errorf("its original could be at offset %d or %d: export and import the right record",
+			original.Offset, rival.Offset)
+		return nil, nil
 	}
 	if !bytes.Equal(from.Key, original.Key) || !bytes.Equal(from.Value, original.Value) {
 		r.note("some letters differ from their originals in %s, which return in their place", letter.Topic)
@@ -45,6 +58,32 @@ func (r *redrive) springRecord(ctx context.Context, from *kgo.Record, letter *Le
 	setSpringType(&record, springKeyType, lastHeader(original, springKeyType))
 	setSpringType(&record, springValueType, lastHeader(original, springValueType))
 	return &record, nil
+}
+
+// findRival returns a neighbour with the original's key and timestamp that resembles a changed
+// letter at least as much. A listener can change values, but an import or a copy can also shift
+// another record of the same millisecond to the letter's offset.
+func (r *redrive) findRival(ctx context.Context, from, original *kgo.Record) (*kgo.Record, error) {
+	changes := countChanges(from.Value, original.Value)
+	if changes == 0 {
+		return nil, nil
+	}
+	for _, step := range []int64{-1, 1} {
+		for distance := int64(1); distance <= neighboursMax; distance++ {
+			other, err := r.recordAt(ctx, original.Topic, original.Partition, original.Offset+step*distance)
+			if err != nil {
+				return nil, err
+			}
+			if other == nil || !other.Timestamp.Equal(original.Timestamp) {
+				break
+			}
+			isAlternative := bytes.Equal(other.Key, original.Key) && !bytes.Equal(other.Value, original.Value)
+			if isAlternative && countChanges(from.Value, other.Value) <= changes {
+				return other, nil
+			}
+		}
+	}
+	return nil, nil
 }
 
 // unquoteSpringBytes decodes a key or value that could not be deserialized. Spring's JSON

@@ -92,7 +92,7 @@ func TestRedriveReturnsTheOriginalOfSpringsLetter(t *testing.T) {
 	}{
 		"bytes":           {"bad", `"YmFk"`, "[B", 0, "k bad [{__TypeId__ Order}]", "differ"},
 		"unknown field":   {`{"a":1,"b":2}`, `{"a":1}`, "Old", 0, `k {"a":1,"b":2} [{__TypeId__ Order}]`, "differ"},
-		"shifted offsets": {"32", "30", "Old", 0, `"k" 30 [{__Key_TypeId__ String} {__TypeId__ Old}]`, "other values"},
+		"changed field":   {`{"a":1,"b":2}`, `{"a":5}`, "Old", 0, `k {"a":1,"b":2} [{__TypeId__ Order}]`, "differ"},
 		"recreated topic": {"{}", "[]", "Old", 1, `"k" [] [{__Key_TypeId__ String} {__TypeId__ Old}]`, "are gone"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -116,6 +116,53 @@ func TestRedriveReturnsTheOriginalOfSpringsLetter(t *testing.T) {
 			got := fmt.Sprintf("%s %s %s", r.Key, r.Value, r.Headers)
 			if got != c.want || !strings.Contains(string(out), c.prints) {
 				t.Errorf("the topic has %s after\n%s", got, out)
+			}
+		})
+	}
+}
+
+// All records have the same timestamp, and the letter names offset 2. The serializer has respelled
+// its time, and its class lacks a field.
+func TestRedriveTellsSpringsOriginalFromItsNeighbours(t *testing.T) {
+	s := startNode(t)
+	const original, serialized = `{"n":%c,"at":"10:00Z","more":%d}`, `{"n":3,"at":"10:00:00Z"}`
+	third := fmt.Sprintf(original, '3', 2)
+	for name, c := range map[string]struct{ keys, numbers, want, prints string }{
+		"in its place":       {"kkkkk", "12345", third, "differ"},
+		"same in other keys": {"abkde", "33333", third, "differ"},
+		"shifted down":       {"kkkkk", "34567", "", "could be at offset 2 or 1"},
+		"shifted up":         {"abkdk", "01223", "", "could be at offset 2 or 4"},
+		"shifted and gone":   {"kkkkk", "45678", "", "could be at offset 2 or 1"},
+		"another key":        {"kbcde", "34567", serialized, "other keys"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			q := s.nameQueue(t)
+			now := time.Now()
+			var records []*kgo.Record
+			for i, key := range c.keys {
+				r := job(string(key))
+				r.Value = fmt.Appendf(nil, original, c.numbers[i], i)
+				r.Timestamp = now
+				records = append(records, r)
+			}
+			const prefix = "kafka_dlt-original-"
+			letter := job("k", prefix+"topic="+q.topic, prefix+"partition=0", prefix+"offset=2",
+				fmt.Sprint(prefix, "timestamp=", now.UnixMilli()))
+			letter.Topic = q.topic + "-dlt"
+			letter.Value = []byte(serialized)
+			q.createTopic(q.topic, 1)
+			q.createTopic(letter.Topic, 1)
+			q.produce(append(records, letter)...)
+			redrive := broker.Command(t, "group", "redrive", "g", "--dead-letters", letter.Topic, "-b", q.Node(1).Addr)
+			out, refusal := redrive.CombinedOutput()
+			ends, err := q.admin.ListEndOffsets(q.limited(), q.topic)
+			q.must(err)
+			got := ""
+			if n := len(records); ends[q.topic][0].Offset > int64(n) {
+				got = string(q.firstJobs(n + 1)[n].Value)
+			}
+			if got != c.want || (refusal != nil) != (c.want == "") || !strings.Contains(string(out), c.prints) {
+				t.Errorf("%q was returned, with %v after\n%s", got, refusal, out)
 			}
 		})
 	}

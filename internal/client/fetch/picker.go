@@ -15,7 +15,7 @@ import (
 )
 
 // Picker reads single records by their offsets, also those of aborted transactions. It keeps one
-// batch, so ascending offsets of a partition cost one request for each batch.
+// batch, so adjacent offsets of a partition cost one request for each batch.
 type Picker struct {
 	Kafka        *kgo.Client
 	Decompressor kgo.Decompressor
@@ -90,8 +90,9 @@ func (p *Picker) open(ctx context.Context, topic string, partition int32) error 
 func (p *Picker) load(ctx context.Context, offset int64) error {
 	p.batch = nil
 	p.from.Offset = offset
-	for {
-		r, err := Request{Partitions: []Partition{p.from}, Wait: time.Second, MaxBytes: 1, Rack: p.Rack}.Send(ctx, p.leader)
+	// The first request does not wait, because the offset may be the end of the log.
+	for wait := time.Duration(0); ; wait = time.Second {
+		r, err := Request{Partitions: []Partition{p.from}, Wait: wait, MaxBytes: 1, Rack: p.Rack}.Send(ctx, p.leader)
 		if err != nil || len(r.Parts) != 1 {
 			return cmp.Or[error](err, kerr.UnknownTopicOrPartition)
 		}
@@ -117,7 +118,7 @@ func (p *Picker) decode(part *kmsg.FetchResponseTopicPartition) error {
 		}
 		part.RecordBatches = b[:min(int64(len(b)), batchLengthEnd+int64(binary.BigEndian.Uint32(b[batchLengthAt:])))]
 	}
-	options := kgo.ProcessFetchPartitionOpts{Topic: p.from.Topic, Partition: p.from.Number, Offset: p.from.Offset}
+	options := kgo.ProcessFetchPartitionOpts{Topic: p.from.Topic, Partition: p.from.Number}
 	decoded, _ := kgo.ProcessFetchPartition(options, part, p.Decompressor, nil)
 	p.batch = decoded.Records
 	return decoded.Err
