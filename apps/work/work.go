@@ -107,13 +107,14 @@ func (w *Worker) awaitRunner(ctx context.Context, cause error) bool {
 
 // handle runs a job, and leaves the group if the runner has become unavailable.
 func (w *Worker) handle(ctx, membership context.Context, leave context.CancelCauseFunc, job Job) error {
-	done, err := w.suspects.admit(membership, job.ID())
+	id := job.ID()
+	done, err := w.suspects.admit(membership, id)
 	if err != nil {
 		return err
 	}
 	began := time.Now()
 	err = w.runInTime(ctx, job)
-	outcome := Outcome{ID: job.ID(), Attempt: job.Attempt, Result: "done", Seconds: time.Since(began).Seconds()}
+	outcome := Outcome{ID: id, Attempt: job.Attempt, Result: "done", Seconds: time.Since(began).Seconds()}
 	if err != nil {
 		outcome.Error = err.Error()
 	}
