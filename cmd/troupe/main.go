@@ -14,6 +14,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/internal/format/units"
 )
 
 // Exit codes.
@@ -53,12 +55,12 @@ func run(args []string, in io.Reader, out, problems io.Writer) int {
 	}
 	var usage usageError
 	if !began || errors.As(err, &usage) {
-		printEscaped(problems, "troupe: %v\n", err)
+		printFailure(problems, err)
 		fmt.Fprintf(problems, "See '%s --help'.\n", command.CommandPath())
 		return exitUsage
 	}
 	if !errors.Is(err, errReported) {
-		printEscaped(problems, "troupe: %v\n", err)
+		printFailure(problems, err)
 	}
 	if errors.Is(err, errIncompatible) {
 		return exitIncompatible
@@ -67,6 +69,13 @@ func run(args []string, in io.Reader, out, problems io.Writer) int {
 		return exitNotReady
 	}
 	return exitFailed
+}
+
+func printFailure(problems io.Writer, err error) {
+	printEscaped(problems, "troupe: %v\n", err)
+	if hint := units.Hint(err.Error()); hint != "" {
+		printEscaped(problems, "%s\n", hint)
+	}
 }
 
 // usageError is an error in the command line.

@@ -73,7 +73,7 @@ func reportEach(c *cobra.Command, names []string, do func(name string) error) er
 	for _, name := range names {
 		if err := do(name); err != nil {
 			failed = true
-			printEscaped(c.ErrOrStderr(), "troupe: %s: %v\n", name, err)
+			printFailure(c.ErrOrStderr(), fmt.Errorf("%s: %w", name, err))
 		}
 	}
 	if failed {

@@ -15,7 +15,10 @@ func TestConvert(t *testing.T) {
 		{"retention.bytes", "10GiB", "10737418240"},
 		{"balance.max.bytes.per.second", "50 MB", "50000000"},
 		{"leader.replication.throttled.rate", "1KiB", "1024"},
+		{"retention.ms", "0s", "0"},
 		// These stay as they are.
+		{"retention.ms", "0.5ms"},
+		{"retention.bytes", "0.5B"},
 		{"retention.ms", "-1"},
 		{"retention.ms", "-1d"},
 		{"retention.ms", "6M"},
