@@ -136,5 +136,5 @@ func (d *topicDeletion) purgeTopic(ctx context.Context, client *kgo.Client, name
 }
 
 func timeToPurge(t admin.DeletedTopic) string {
-	return text.Duration(max(time.Until(t.PurgeAt)+time.Second, 0).Truncate(time.Second))
+	return text.Duration(max(time.Until(t.PurgeAt.Add(time.Second)), 0).Truncate(time.Second))
 }
