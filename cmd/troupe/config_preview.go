@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -11,8 +12,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/term"
 
+	"github.com/troupe-broker/troupe/apps/apply"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
@@ -51,6 +54,7 @@ func (f *alterFlags) alter(c *cobra.Command, client *kgo.Client, s configTarget,
 			return err
 		}
 	}
+	warnOfRisk(c, client, s, changes)
 	if f.dryRun && !f.json {
 		printPreview(c.OutOrStdout(), p, len(p.Topics))
 		if len(p.Topics)+len(p.Unknown) == 0 {
@@ -85,6 +89,24 @@ func (f *alterFlags) preview(ctx context.Context, client *kgo.Client, s configTa
 		defer cancel()
 	}
 	return admin.NewClient(client).PreviewRetention(ctx, change)
+}
+
+// warnOfRisk prints apply's warning of losses that the retention preview does not measure. It is
+// silent if the settings cannot be read, since the change itself needs no such right.
+func warnOfRisk(c *cobra.Command, client *kgo.Client, s configTarget, changes []kadm.AlterConfig) {
+	name := cmp.Or(s.topic, s.group)
+	if name == "" || len(changes) == 0 {
+		return
+	}
+	kind := kmsg.ConfigResourceTypeTopic
+	if s.group != "" {
+		kind = kmsg.ConfigResourceTypeGroupConfig
+	}
+	ctx, cancel := context.WithTimeout(c.Context(), previewTimeout)
+	defer cancel()
+	if risk, _ := apply.ReadRisk(ctx, client, kind, name, valuesOfChanges(changes)); risk != "" {
+		printEscaped(c.ErrOrStderr(), "%s: %s\n", name, risk)
+	}
 }
 
 func valuesOfChanges(changes []kadm.AlterConfig) map[string]*string {

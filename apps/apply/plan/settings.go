@@ -129,6 +129,14 @@ func (t TopicState) keeps(name string) bool {
 	return isAutomatic(name)
 }
 
+// Risk returns how a change of a topic's or a group's settings can end records or jobs.
+func (s Settings) Risk(kind kmsg.ConfigResourceType, change Overrides) string {
+	if kind == kmsg.ConfigResourceTypeTopic {
+		return topicRisk(s, change)
+	}
+	return groupRisk(s, change)
+}
+
 // topicRisk returns how a change can delete records, besides by retention and the start of
 // compaction, which the retention preview measures.
 func topicRisk(has Settings, change Overrides) string {
