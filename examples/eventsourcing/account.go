@@ -24,8 +24,8 @@ type account struct {
 	// version is the stream sequence of the last event, or 0 for a new account.
 	version uint64
 	balance int64
-	// applied has the IDs of the accepted commands.
-	applied map[string]bool
+	// applied has the amounts of the accepted commands, by their IDs.
+	applied map[string]int64
 }
 
 // decide checks a command against the business rule, and returns its event.
@@ -40,5 +40,5 @@ func (a *account) decide(c command) (event, error) {
 func (a *account) apply(e event, sequence uint64) {
 	a.version = sequence
 	a.balance += e.Amount
-	a.applied[e.Command] = true
+	a.applied[e.Command] = e.Amount
 }

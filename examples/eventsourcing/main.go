@@ -33,7 +33,8 @@ func main() {
 func run(out io.Writer, natsAddress, address string) error {
 	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
 	defer stop()
-	conn, err := nats.Connect(natsAddress)
+	// By default, the client closes for good after an outage of two minutes.
+	conn, err := nats.Connect(natsAddress, nats.MaxReconnects(-1))
 	if err != nil {
 		return fmt.Errorf("connect to %s, where the server needs --nats: %w", natsAddress, err)
 	}

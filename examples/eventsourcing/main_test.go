@@ -105,6 +105,18 @@ func TestScopeOfTheCheck(t *testing.T) {
 	}
 }
 
+func TestAnIDNamesOneCommand(t *testing.T) {
+	s := connect(t, embed.Start(t, embed.NATS()), 1)[0]
+	for i, c := range []command{{"pay", "anna", 100}, {"pay", "anna", -50}, {"", "anna", 1}, {"\xff", "anna", 1}} {
+		if err := s.handle(t.Context(), c); (err == nil) != (i == 0) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+	if got := load(t, s, "anna").balance; got != 100 {
+		t.Errorf("the balance is %d", got)
+	}
+}
+
 // connect opens the same store over several connections.
 func connect(t *testing.T, cluster *embed.Cluster, count int) (stores []*store) {
 	t.Helper()

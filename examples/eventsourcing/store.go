@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"unicode/utf8"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -41,12 +42,18 @@ func openStore(ctx context.Context, conn *nats.Conn, name string, replicas int) 
 // handle runs a command, and starts over after a conflict. A command takes effect at most once, so
 // the caller can send it again after a timeout.
 func (s *store) handle(ctx context.Context, c command) error {
+	if c.id == "" || !utf8.ValidString(c.id) { // JSON would store other bytes
+		return fmt.Errorf("command %q: the ID must be text, and not empty", c.id)
+	}
 	for {
 		a, err := s.load(ctx, c.account)
 		if err != nil {
 			return err
 		}
-		if a.applied[c.id] {
+		if amount, isApplied := a.applied[c.id]; isApplied {
+			if amount != c.amount {
+				return fmt.Errorf("command %q: the ID was used for an amount of %d", c.id, amount)
+			}
 			return nil
 		}
 		e, err := a.decide(c)
@@ -64,7 +71,7 @@ func (s *store) load(ctx context.Context, name string) (*account, error) {
 	if !accountName.MatchString(name) {
 		return nil, fmt.Errorf("account %q: use only ASCII letters, digits, _ and -", name)
 	}
-	a := &account{name: name, applied: map[string]bool{}}
+	a := &account{name: name, applied: map[string]int64{}}
 	for {
 		next, err := s.stream.GetMsg(ctx, a.version+1, jetstream.WithGetMsgSubject(s.prefix+name))
 		if errors.Is(err, jetstream.ErrMsgNotFound) {
