@@ -18,8 +18,9 @@ var config = streams.Config{IdleTimeout: time.Minute, InMemory: true}
 
 // reading is the CPU usage of a host. The record's key is the host.
 type reading struct {
-	At      time.Time `json:"at"`
-	Percent float64   `json:"percent"`
+	At time.Time `json:"at"`
+	// Percent is nil if the host could not measure it.
+	Percent *float64 `json:"percent"`
 }
 
 // total accumulates the readings of a window.
@@ -39,9 +40,10 @@ func alertsOf(from, to string) *streams.Topology {
 	t := streams.NewTopology()
 	readings := streams.From(t, from, sdk.String(), sdk.JSON[reading](),
 		streams.EventTime(func(r reading) time.Time { return r.At }))
-	minutes := streams.Tumbling(streams.GroupByKey(readings), time.Minute, grace, streams.OnClose())
+	measured := readings.Filter(func(_ string, r reading) bool { return r.Percent != nil })
+	minutes := streams.Tumbling(streams.GroupByKey(measured), time.Minute, grace, streams.OnClose())
 	totals := streams.Aggregate(minutes, "totals", func(_ string, r reading, t total) total {
-		return total{t.Sum + r.Percent, t.Count + 1}
+		return total{t.Sum + *r.Percent, t.Count + 1}
 	}, sdk.JSON[total]())
 	averages := streams.Map(totals.Stream(), func(w streams.Windowed[string], t total) (string, alert) {
 		return w.Key, alert{w.Start, t.Sum / float64(t.Count)}

@@ -36,7 +36,8 @@ func main() {
 func run(out io.Writer, natsAddress, address string) error {
 	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
 	defer stop()
-	conn, err := nats.Connect(natsAddress)
+	// By default, the client closes for good after an outage of two minutes.
+	conn, err := nats.Connect(natsAddress, nats.MaxReconnects(-1))
 	if err != nil {
 		return fmt.Errorf("connect to %s, where the server needs --nats: %w", natsAddress, err)
 	}
@@ -97,7 +98,7 @@ func publishReadings(ctx context.Context, out io.Writer, conn *nats.Conn, stream
 	for i, percents := range [][2]float64{{20, 92}, {99, 98}, {25, 95}, {22, 60}, {21, 40}} {
 		elapsed := time.Duration(i) * 20 * time.Second
 		for h, host := range []string{"web-1", "db-1"} {
-			data, err := json.Marshal(reading{At: start.Add(elapsed), Percent: percents[h]})
+			data, err := json.Marshal(reading{At: start.Add(elapsed), Percent: &percents[h]})
 			if err != nil {
 				return err
 			}

@@ -34,11 +34,12 @@ func TestOnlyAHighAverageAlerts(t *testing.T) {
 	readings := streams.TopicOf(d, "cpu", sdk.String(), sdk.JSON[reading]())
 	alerts := streams.TopicOf(d, "alerts", sdk.String(), sdk.JSON[alert]())
 	write := func(host string, second time.Duration, percent float64) {
-		readings.Write(host, reading{start.Add(second * time.Second), percent})
+		readings.Write(host, reading{start.Add(second * time.Second), &percent})
 	}
 	write("web-1", 0, 99) // a spike
 	write("db-1", 0, 92)
 	write("web-1", 20, 20)
+	readings.Write("db-1", reading{At: start}) // no measurement is not 0%
 	d.Restart()
 	write("web-1", 65, 100)
 	write("db-1", 40, 98) // within the grace period
