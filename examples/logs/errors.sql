@@ -1,4 +1,4 @@
-SELECT host, count(*) AS lines, count(*) FILTER (level = 'err') AS errors
+SELECT host, count(*) AS lines, count(*) FILTER (level IN ('err', 'crit', 'alert', 'emerg')) AS errors
 FROM iceberg_scan('lake/ops/logs')
 GROUP BY host
 ORDER BY errors DESC;

@@ -34,8 +34,13 @@ func TestLogs(t *testing.T) {
 	if err != nil || len(tables) != 2 {
 		t.Fatalf("two runs have left the tables %v: %v", tables, err)
 	}
+	topic := filepath.Base(strings.TrimSuffix(tables[0], "/lake/ops/logs"))
+	letters := outputOf(t, "troupe", "consume", topic+".dead-letters", "--from", "start", "--until-end", "-b", address)
+	if strings.Count(letters, "\n") != 1 || !strings.Contains(letters, "this time zone does not exist") {
+		t.Errorf("the dead letters are:\n%s", letters)
+	}
 	// The time zone, quotes, a backslash and UTF-8 arrive intact, and in each host's order.
-	const want = `09:00:03|postgres|err|could not extend file "base/5/16384": No space left on device
+	const want = `09:00:03|postgres|crit|could not extend file "base/5/16384": No space left on device
 09:00:02|nginx|info|GET /stores/Köln 200
 09:00:09|shop|warning|unknown user SHOP\guest
 `
