@@ -54,7 +54,9 @@ func (f *alterFlags) alter(c *cobra.Command, client *kgo.Client, s configTarget,
 			return err
 		}
 	}
-	warnOfRisk(c, client, s, changes)
+	if err == nil { // a cluster that does not answer has delayed the change enough
+		warnOfRisk(c, client, s, changes)
+	}
 	if f.dryRun && !f.json {
 		printPreview(c.OutOrStdout(), p, len(p.Topics))
 		if len(p.Topics)+len(p.Unknown) == 0 {
