@@ -30,9 +30,11 @@ const (
 	// the reports of failovers, placeholders for lost objects, counts of abort markers, and deleted
 	// topics that can return.
 	Level6
+	// Level7 has the formats of release 0.7.0.
+	Level7
 
 	// NewestLevel is the level of this program.
-	NewestLevel = Level6
+	NewestLevel = Level7
 )
 
 // LevelFeature is the feature (KIP-584) whose finalized level is the level in force.
@@ -53,6 +55,7 @@ var closedLevels = [NewestLevel - 1]closedLevel{
 	{record: tagRestore, message: wireStreamIndexRead, kind: KindCollector},
 	{record: tagMirroredPartition, message: wireCommitMirrorCut, kind: KindShare},
 	{record: tagRejoinedPartition, message: wireNoteAccounts, kind: KindShare},
+	{record: tagDeletionClock, message: wireTopicUndeleted, kind: KindShare},
 }
 
 // firstLevel returns the first level that has something.
