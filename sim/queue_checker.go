@@ -38,6 +38,7 @@ func newQueueChecker(t *trial) *queueChecker {
 	k.queue.LeadershipOf = k.leadership
 	k.queue.IsPausedAt = k.isPausedAt
 	k.queue.SessionTimeout = setting.Duration(parseLimit(s.Broker["group.share.session.timeout.ms"]))
+	k.queue.HeartbeatInterval = setting.Duration(parseLimit(s.Broker["group.share.heartbeat.interval.ms"]))
 	k.queue.BlamesAll = s.Old != nil && s.Old.Level == message.Level4
 	k.queue.IsOfEdition04 = k.isOfEdition04
 	k.queue.Calm = s.isCalm()

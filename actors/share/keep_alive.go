@@ -32,7 +32,8 @@ func (k *keepAlive) advance(c stage.Context, g *group, p *partition) {
 		k.asking = false
 		if m, ok := answer.(*message.ShareMembersFound); ok && g.state != nil {
 			g.state.KeepAlive(c.Now().UnixMilli(), m.Members)
-			g.state.EndAbandoned(c.Now().UnixMilli(), askedAt, m.Members)
+			interval := p.layers.ShareMembership(p.image.Config(message.ResourceGroup, g.name)).Heartbeat
+			g.state.EndAbandoned(c.Now().UnixMilli(), askedAt, m.Members, interval)
 		}
 	})
 }

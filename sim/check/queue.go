@@ -29,7 +29,7 @@ var (
 	JobDiesOfItsOwn = invariant("job-dies-of-its-own",
 		"Neither an orderly stop nor the crash of a worker with other jobs counts towards the delivery limit.")
 	MemberKeepsJob = invariant("member-keeps-job",
-		"With keep-alive, a worker that stays in its group keeps its jobs through a lost connection.")
+		"With keep-alive, a worker that sends its heartbeats keeps its jobs through a lost connection.")
 	LockSurvives    = invariant("lock-survives", "A queue's locks survive the orderly restart of a node.")
 	PauseHolds      = invariant("pause-holds", "A leader that knows of a group's pause delivers nothing to it.")
 	RetentionGoesOn = invariant("retention-goes-on", "Finished jobs do not hold back retention.")
@@ -55,8 +55,8 @@ type Queue struct {
 	BlamesAll bool
 	// IsOfEdition04 reports whether all groups are known to have been configured at Level4.
 	IsOfEdition04 func() bool
-	// SessionTimeout is that of the members.
-	SessionTimeout time.Duration
+	// SessionTimeout and HeartbeatInterval are the settings of the members.
+	SessionTimeout, HeartbeatInterval time.Duration
 	// IsPausedAt reports whether a group is paused in a node's metadata.
 	IsPausedAt func(node message.NodeID, group string) bool
 	// LeadershipOf returns in which leadership a node leads a partition now.

@@ -37,11 +37,12 @@ func (g *ShareGroup) keptAliveUntil(d *Delivery) time.Duration {
 			until = min(until, r.answered)
 		}
 	}
-	return min(until, s.openUntil, s.member.aliveUntil(d.fetch.answered, skew))
+	return min(until, s.openUntil, s.member.aliveUntil(d.fetch.answered, g.queue.SessionTimeout-skew))
 }
 
 // keptByMemberUntil returns up to when a lock is kept alive even without its connection. That ends
-// with a request which may show that the member no longer works on the job.
+// with a request which may show that the member no longer works on the job, and after three
+// intervals without a connection or a heartbeat.
 func (g *ShareGroup) keptByMemberUntil(d *Delivery) time.Duration {
 	if g.KeepAliveMillis == 0 || g.lockedUntil(d) == -never {
 		return -never
@@ -58,7 +59,9 @@ func (g *ShareGroup) keptByMemberUntil(d *Delivery) time.Duration {
 			break
 		}
 	}
-	return min(until, g.givenBackAt(d), s.member.aliveUntil(d.fetch.answered, skew))
+	silence := 3*g.queue.HeartbeatInterval - skew
+	return min(until, g.givenBackAt(d), s.member.aliveUntil(s.openUntil+silence, silence),
+		s.member.aliveUntil(d.fetch.answered, g.queue.SessionTimeout-skew))
 }
 
 // mayHitInstead reports whether the acknowledgement of another delivery can have been applied to d.

@@ -7,8 +7,8 @@ import (
 // shareMember is one member of a share group, with its sessions at all nodes.
 type shareMember struct {
 	id string
-	// alive has the times in which the group has certainly had it.
-	alive []timeSpan
+	// heartbeats last from the sending of each successful one to its response.
+	heartbeats []timeSpan
 	// letGo has the times at which it has ended a session itself, and leftAt the time of its end.
 	letGo  []time.Duration
 	leftAt time.Duration
@@ -30,14 +30,15 @@ func (g *ShareGroup) member(id string) *shareMember {
 // Heartbeat records the success of a heartbeat that was sent at a time.
 func (g *ShareGroup) Heartbeat(member string, sent time.Duration) {
 	m := g.member(member)
-	m.alive = append(m.alive, timeSpan{g.queue.history.Now(), sent + g.queue.SessionTimeout})
+	m.heartbeats = append(m.heartbeats, timeSpan{sent, g.queue.history.Now()})
 }
 
-// aliveUntil returns how long the member has certainly stayed in its group from a time on.
-func (m *shareMember) aliveUntil(at, skew time.Duration) time.Duration {
-	for _, s := range m.alive {
-		if s.from <= at {
-			at = max(at, s.to-skew)
+// aliveUntil returns how long, from a time on, the member has certainly been in its group with a
+// heartbeat that is younger than timeout.
+func (m *shareMember) aliveUntil(at, timeout time.Duration) time.Duration {
+	for _, h := range m.heartbeats {
+		if h.to <= at {
+			at = max(at, h.from+timeout)
 		}
 	}
 	return min(at, m.leftAt)

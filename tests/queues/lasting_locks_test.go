@@ -130,3 +130,15 @@ func TestAMemberKeepsItsJobThroughALostConnection(t *testing.T) {
 	q.heartbeat(other.name, -1)
 	q.newMember().gets("1#2") // long before the end of its lock
 }
+
+func TestTheJobOfASilentMemberReturnsBeforeItsSessionEnds(t *testing.T) {
+	s := startNode(t, "group.share.min.heartbeat.interval.ms=500", "group.share.max.session.timeout.ms="+hour)
+	q := s.newQueue(t, protocol.QueueKeepAlive+"="+hour, "share.session.timeout.ms="+hour,
+		"share.heartbeat.interval.ms=500")
+	q.produce(jobs(1)...)
+	m := q.newMember()
+	q.heartbeat(m.name, 0)
+	m.gets("0")
+	m.conn.Close()
+	q.newMember().gets("0#2")
+}

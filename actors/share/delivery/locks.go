@@ -14,6 +14,8 @@ type lease struct {
 	began, until int64
 	// lostAt is when its connection was lost; 0 if it was not.
 	lostAt int64
+	// silence is that of its member since lostAt.
+	silence silence
 	// offsets were locked with it. Some may have been unlocked since, or moved to another lease.
 	offsets []int64
 	// held counts those that it still has.
