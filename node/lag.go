@@ -4,7 +4,8 @@ import "github.com/prometheus/client_golang/prometheus"
 
 var lagDesc = prometheus.NewDesc("troupe_group_lag",
 	"Committed records that a group has not read yet, by topic. "+
-		"The group's coordinator reports it for topics with a committed offset. Absent instead of 0 if it is unknown.",
+		"The group's coordinator reports it for topics with a committed offset. "+
+		"It is a lower bound beside troupe_group_unknown_lag_partitions.",
 	[]string{"group", "topic"}, nil)
 
 var unknownLagDesc = prometheus.NewDesc("troupe_group_unknown_lag_partitions",
@@ -19,7 +20,7 @@ var progressDesc = prometheus.NewDesc("troupe_group_progress",
 func (n *Node) collectLags(to chan<- prometheus.Metric) {
 	for of, lag := range n.reporter.history.CurrentLags() {
 		records, unknown := float64(lag.Records), float64(lag.UnknownPartitions)
-		if records > 0 || unknown == 0 {
+		if lag.IsMeasured {
 			to <- prometheus.MustNewConstMetric(lagDesc, prometheus.GaugeValue, records, of.Group, of.Topic)
 		}
 		if unknown > 0 {

@@ -88,11 +88,10 @@ func groupRows(listed kadm.ListedGroups, surveyed []*admin.Group) []groupRow {
 		r := groupRow{Group: l.Group, State: l.State, ProtocolType: l.ProtocolType, Coordinator: l.Coordinator}
 		if g := byName[l.Group]; g != nil {
 			r.GroupType = g.Type
-			isPartial := g.Err != nil || slices.ContainsFunc(g.Partitions, lacksLag)
-			isComplete := !isPartial && len(g.Partitions) > 0
-			if isComplete || g.Lag > 0 {
+			isMeasured := g.Err == nil && len(g.Partitions) > 0 && !slices.ContainsFunc(g.Partitions, lacksLag)
+			if isMeasured || g.Lag > 0 {
 				r.Lag = &g.Lag
-				r.IsLagPartial = isPartial
+				r.IsLagPartial = g.Err != nil || slices.ContainsFunc(g.Partitions, admin.PartitionLag.IsUnknown)
 			}
 		}
 		rows = append(rows, r)
@@ -101,10 +100,13 @@ func groupRows(listed kadm.ListedGroups, surveyed []*admin.Group) []groupRow {
 }
 
 func (r groupRow) lagText() string {
-	if r.IsLagPartial {
-		return formatOrDash(r.Lag, ">=%d")
+	switch {
+	case !r.IsLagPartial:
+		return formatOrDash(r.Lag, "%d")
+	case *r.Lag == 0:
+		return "-"
 	}
-	return formatOrDash(r.Lag, "%d")
+	return formatOrDash(r.Lag, ">=%d")
 }
 
 func newGroupDelete() *cobra.Command {

@@ -16,10 +16,14 @@ import (
 // groupDetails is a group as the command shows it.
 type groupDetails struct {
 	*admin.Group
-	// Lag and LagSeconds are nil if they are unknown.
-	Lag        *int64         `json:"lag"`
-	LagSeconds *float64       `json:"lag_seconds"`
-	Partitions []partitionLag `json:"partitions"`
+	// Lag and LagSeconds are nil instead of 0 if a partition could not be measured.
+	Lag        *int64   `json:"lag"`
+	LagSeconds *float64 `json:"lag_seconds"`
+	// IsLagPartial is set if more records may wait, also in a partition without a commit.
+	IsLagPartial bool           `json:"lag_is_partial,omitempty"`
+	Partitions   []partitionLag `json:"partitions"`
+	// Uncommitted have records, but neither a commit nor a member.
+	Uncommitted []partitionLag `json:"uncommitted_partitions,omitempty"`
 }
 
 // partitionLag is the lag in a partition, with its error as text.
@@ -29,31 +33,40 @@ type partitionLag struct {
 }
 
 func detailsOf(g *admin.Group) groupDetails {
-	s := groupDetails{g, &g.Lag, &g.LagSeconds, make([]partitionLag, len(g.Partitions))}
+	s := groupDetails{Group: g, Lag: &g.Lag, LagSeconds: &g.LagSeconds,
+		IsLagPartial: slices.ContainsFunc(g.Partitions, admin.PartitionLag.IsUnknown),
+		Partitions:   []partitionLag{}}
 	if g.Lag == 0 && slices.ContainsFunc(g.Partitions, lacksLag) {
 		s.Lag = nil
 	}
 	if g.LagSeconds == 0 && slices.ContainsFunc(g.Partitions, lacksAge) {
 		s.LagSeconds = nil
 	}
-	for i, p := range g.Partitions {
-		s.Partitions[i].PartitionLag = p
-		if p.Err != nil {
-			s.Partitions[i].Problem = p.Err.Error()
+	for _, p := range g.Partitions {
+		switch {
+		case p.Err != nil:
+			s.Partitions = append(s.Partitions, partitionLag{p, p.Err.Error()})
+		case p.IsUnknown() && p.Member == "":
+			s.Uncommitted = append(s.Uncommitted, partitionLag{PartitionLag: p})
+		default:
+			s.Partitions = append(s.Partitions, partitionLag{PartitionLag: p})
 		}
 	}
 	return s
 }
 
-func lacksLag(p admin.PartitionLag) bool { return p.IsUnknown() }
+func lacksLag(p admin.PartitionLag) bool { return p.Err != nil }
 func lacksAge(p admin.PartitionLag) bool { return lacksLag(p) || p.Lag != nil && p.LagSeconds == nil }
 
 // totalText formats a value over all partitions, and marks it if that of some is unknown.
-func totalText[N any](total *N, format string, isPartial bool) string {
-	if total != nil && isPartial {
+func totalText[N int64 | float64](total *N, format string, isPartial bool) string {
+	switch {
+	case total == nil, isPartial && *total == 0:
+		return "-"
+	case isPartial:
 		format = "at least " + format
 	}
-	return formatOrDash(total, format)
+	return fmt.Sprintf(format, *total)
 }
 
 func newGroupDescribe() *cobra.Command {
@@ -63,7 +76,8 @@ func newGroupDescribe() *cobra.Command {
 		Long: `Show groups with members, assignments, committed offsets and lag.
 
 The lag of a partition is in records, from the committed offset to the end, and in seconds: the age of the first unread record.
-The progress is the verdict of 'troupe doctor', such as advancing, paused or stuck. Unknown values are -, or null with --json.`,
+The progress is the verdict of 'troupe doctor', such as advancing, paused or stuck. Unknown values are -, or null with --json.
+There the total leaves out partitions without a commit, and lag_is_partial is set if they have records.`,
 		Example: `  troupe group describe billing
   troupe group describe billing --json | jq .lag_seconds`,
 		RunE: connected(b.withOperator, func(c *cobra.Command, a *admin.Client, names []string) error {
@@ -110,17 +124,17 @@ func describeGroups(ctx context.Context, a *admin.Client, names []string) (sheet
 func (s *groupDetails) print(out io.Writer) error {
 	printEscaped(out, "%s  %s  protocol %s  coordinator %d  members %d  lag %s records, %s s  progress %s\n",
 		s.Name, s.State, dash(s.Protocol), s.Coordinator, len(s.Members),
-		totalText(s.Lag, "%d", slices.ContainsFunc(s.Group.Partitions, lacksLag)),
-		totalText(s.LagSeconds, "%.1f", slices.ContainsFunc(s.Group.Partitions, lacksAge)), dash(string(s.Progress)))
+		totalText(s.Lag, "%d", s.IsLagPartial),
+		totalText(s.LagSeconds, "%.1f", s.IsLagPartial || slices.ContainsFunc(s.Group.Partitions, lacksAge)),
+		dash(string(s.Progress)))
 	if s.Type == "share" {
 		fmt.Fprintln(out, "a share group: COMMITTED is its first unfinished offset, and 'troupe queue describe' shows more")
 	}
-	if err := printMembers(out, s.Members); err != nil || len(s.Partitions) == 0 {
+	if err := printMembers(out, s.Members); err != nil || len(s.Group.Partitions) == 0 {
 		return err
 	}
 	return table(out, "TOPIC PARTITION COMMITTED END LAG SECONDS MEMBER", func(row func(...any)) {
-		for i := range s.Partitions {
-			r := &s.Partitions[i]
+		for _, r := range slices.Concat(s.Partitions, s.Uncommitted) {
 			row(r.Topic, r.Partition, formatOrDash(r.Committed, "%d"), formatOrDash(r.End, "%d"), formatOrDash(r.Lag, "%d"),
 				formatOrDash(r.LagSeconds, "%.1f"), dash(r.Member), r.Problem)
 		}

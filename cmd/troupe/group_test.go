@@ -37,6 +37,7 @@ func TestGroupsAreShown(t *testing.T) {
 		t.Errorf("%v:\n%s", err, out.String())
 	}
 	const want = `{"group":"g","state":"","protocol_type":"","protocol":"","coordinator":0,"members":null,"lag":30,"lag_seconds":3,` +
+		`"lag_is_partial":true,` +
 		`"partitions":[{"topic":"t","partition":0,"committed":null,"end":null,"lag":null,"lag_seconds":null,"problem":"lost"}]}`
 	if got, err := json.Marshal(s); err != nil || string(got) != want {
 		t.Errorf("%s, %v", got, err)

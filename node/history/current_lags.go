@@ -18,6 +18,8 @@ type TopicLag struct {
 	Records int64
 	// UnknownPartitions counts the partitions in which more records may wait.
 	UnknownPartitions int
+	// IsMeasured is set if the leader of any partition has answered.
+	IsMeasured bool
 }
 
 // CurrentLags measures the lag in records of the groups that this node coordinates, in partitions
@@ -48,6 +50,7 @@ func (h *History) CurrentLags() map[GroupTopic]TopicLag {
 				}
 				sum := lags[GroupTopic{name, topic.Name}]
 				sum.Records += at.lag().Records
+				sum.IsMeasured = sum.IsMeasured || at.partition.isCurrent
 				if at.hasUnknownLag() {
 					sum.UnknownPartitions++
 				}

@@ -160,9 +160,13 @@ func TestAPartitionWithoutACommitIsNotCaughtUp(t *testing.T) {
 	produce(1, 5)
 	describe("hung", `lag - records, - s  progress (unknown|advancing|overdue|stuck)`)
 	describe("stopped", `(?s)lag - records, - s  progress unknown.*orders +1 +- +5 +- [^\n]*\n$`)
-	describe("stopped", `"lag": null,\s*"lag_seconds": null,\s*"partitions"`, "--json")
-	// The sample of the running group is the last sample of troupe_group_lag.
-	metrics(`troupe_group_lag{group="hung",topic="orders"} 5\n#`, `group="hung",progress="stuck"`,
+	describe("stopped", `"lag": 0,\s*"lag_seconds": 0,\s*"lag_is_partial": true`, "--json")
+	describe("stopped", `"uncommitted_partitions": \[\s*{\s*"topic": "orders",\s*"partition": 1,`, "--json")
+	if out := o.run("group", "list", "--json"); !regexp.MustCompile(`"lag": 0,\s*"lag_is_partial": true`).MatchString(out) {
+		t.Errorf("no partial lag of 0: %s", out)
+	}
+	metrics(`troupe_group_lag{group="hung",topic="orders"} 5\n`, `group="hung",progress="stuck"`,
+		`troupe_group_lag{group="stopped",topic="orders"} 0\n`,
 		`group="stopped",progress="unknown"`, `unknown_lag_partitions{group="stopped",topic="orders"} 1\n`)
 	describe("hung", `progress stuck`)
 	awaitPage(t, c.Node(1), "/group?name=stopped", "up to 5 more without a commit")
