@@ -31,7 +31,8 @@ Findings are sorted by severity, each with its evidence and the command or step 
 at the end. docs/operate/doctor-reference.md has the thresholds.
 
 The exit code is 0 if there are no findings. Otherwise it reflects the worst one: 3 for a notice, 4 for a warning, 5 if it is critical. A
-cluster that does not answer is critical. An authentication failure exits with 1, and a usage error with 2.`,
+cluster that does not answer is critical. An authentication failure exits with 1, and a usage error with 2.
+Advice on features that the cluster does not use is no finding.`,
 		Example: `  troupe doctor
   troupe doctor --runbook disk-full
   troupe doctor --json | jq -r '.findings[].kind'`,
@@ -98,22 +99,13 @@ func lookOf(s admin.Severity) severityLook {
 	return severityLook{"1;36", exitNotice}
 }
 
-// drawDiagnosis prints a paragraph for each finding. A command has a line of its own, so that it
-// can be copied.
+// drawDiagnosis prints a paragraph for each finding and each piece of advice.
 func drawDiagnosis(out io.Writer, d admin.Diagnosis, colour painter) {
 	for _, f := range d.Findings {
-		fmt.Fprintf(out, "%s %s [%s]\n", colour.paint(string(f.Severity)+":", lookOf(f.Severity).colour), colour.paint(f.Summary, bold), f.Kind)
-		for _, line := range f.Evidence {
-			fmt.Fprintln(out, "  - "+line)
-		}
-		fmt.Fprintln(out, "  "+f.Remedy)
-		for _, line := range f.Commands {
-			fmt.Fprintln(out, "    "+colour.paint(line, green))
-		}
-		if book := docs.FindRunbook(f.Runbook); book != nil {
-			fmt.Fprintf(out, "  Runbook: 'troupe doctor --runbook %s', or %s\n", book.Name, f.Runbook)
-		}
-		fmt.Fprintln(out)
+		drawFinding(out, string(f.Severity), f, colour)
+	}
+	for _, f := range d.Advice {
+		drawFinding(out, "advice", f, colour)
 	}
 	for _, s := range d.NotChecked {
 		fmt.Fprintf(out, "not checked: %s: %s\n", s.Check, s.Reason)
@@ -126,6 +118,23 @@ func drawDiagnosis(out io.Writer, d admin.Diagnosis, colour painter) {
 	default:
 		fmt.Fprintln(out, colour.paint("No findings.", green))
 	}
+}
+
+// drawFinding gives each command a line of its own, so that it can be copied.
+func drawFinding(out io.Writer, label string, f admin.Finding, colour painter) {
+	fmt.Fprintf(out, "%s %s [%s]\n", colour.paint(label+":", lookOf(f.Severity).colour),
+		colour.paint(f.Summary, bold), f.Kind)
+	for _, line := range f.Evidence {
+		fmt.Fprintln(out, "  - "+line)
+	}
+	fmt.Fprintln(out, "  "+f.Remedy)
+	for _, line := range f.Commands {
+		fmt.Fprintln(out, "    "+colour.paint(line, green))
+	}
+	if book := docs.FindRunbook(f.Runbook); book != nil {
+		fmt.Fprintf(out, "  Runbook: 'troupe doctor --runbook %s', or %s\n", book.Name, f.Runbook)
+	}
+	fmt.Fprintln(out)
 }
 
 // exitWith ends a command that has printed its result, with an exit code.

@@ -43,12 +43,14 @@ func (f *clusterFacts) diagnose() Diagnosis {
 	f.links = f.findLinkFaults()
 	checks := []func() []Finding{f.checkMajority, f.checkLinks, f.checkAddresses, f.checkReports}
 	skipped := f.skipped
+	var advice []Finding
 	if f.hasNoController() {
 		skipped = append(slices.Clip(skipped), SkippedCheck{"partitions, groups and transactions", "the metadata is out of date"})
 	} else {
 		checks = append(checks, f.checkPresence, f.checkQuorum, f.checkVersions, f.checkLeaders, f.checkISR, f.checkPlacement,
 			f.checkRacks, f.checkSettings, f.checkMoves, f.checkHotPartitions, f.checkPartitionSkew, f.checkMirrors)
-		checks = append(checks, f.checkStateTopics, f.checkExpiredOnArrival, f.checkDeletedUsers)
+		checks = append(checks, f.checkStateTopics, f.checkExpiredOnArrival)
+		advice = f.adviseOnDeletedUsers()
 	}
 	checks = append(checks, f.checkDisks, f.checkDamage, f.checkCertificates, f.checkClocks, f.checkPorts, f.checkUploads,
 		f.checkCopies, f.checkStoreAgreement, f.checkObjects, f.checkRestores, f.checkBackupAge, f.checkClientState)
@@ -56,7 +58,9 @@ func (f *clusterFacts) diagnose() Diagnosis {
 	for _, check := range checks {
 		findings = append(findings, check()...)
 	}
-	return newDiagnosis(absorbWaitingClients(f.withProbations(findings)), skipped)
+	d := newDiagnosis(absorbWaitingClients(f.withProbations(findings)), skipped)
+	d.Advice = presentFindings(advice)
+	return d
 }
 
 // clientFindingsMax is how many findings of one kind about groups or transactions stay apart.
@@ -91,7 +95,15 @@ func foldClientFindings(all []Finding) (folded []Finding) {
 
 // newDiagnosis orders findings and escapes their texts. No list is nil, so that JSON has no null.
 func newDiagnosis(findings []Finding, skipped []SkippedCheck) Diagnosis {
-	d := Diagnosis{Findings: []Finding{}, NotChecked: []SkippedCheck{}}
+	d := Diagnosis{Findings: presentFindings(findings), Advice: []Finding{}, NotChecked: []SkippedCheck{}}
+	for _, s := range skipped {
+		d.NotChecked = append(d.NotChecked, SkippedCheck{text.Escape(s.Check), text.Escape(s.Reason)})
+	}
+	return d
+}
+
+func presentFindings(findings []Finding) []Finding {
+	shown := []Finding{}
 	for _, found := range findings {
 		evidence := []string{}
 		for _, line := range found.Evidence {
@@ -102,13 +114,10 @@ func newDiagnosis(findings []Finding, skipped []SkippedCheck) Diagnosis {
 		found.Runbook = found.Kind.Runbook()
 		found.Remedy = text.Escape(found.Remedy)
 		found.Commands = append([]string{}, found.Commands...)
-		d.Findings = append(d.Findings, found)
+		shown = append(shown, found)
 	}
-	sortByHarm(d.Findings)
-	for _, s := range skipped {
-		d.NotChecked = append(d.NotChecked, SkippedCheck{text.Escape(s.Check), text.Escape(s.Reason)})
-	}
-	return d
+	sortByHarm(shown)
+	return shown
 }
 
 func noBrokerFinding(err error) Finding {

@@ -27,8 +27,8 @@ func hasStoredUsers(ctx context.Context, to kmsg.Requestor) bool {
 	return err == nil && response.ErrorCode == 0 && len(response.Results) > 0
 }
 
-// checkDeletedUsers suggests the default of new clusters to an upgraded cluster with users.
-func (f *clusterFacts) checkDeletedUsers() []Finding {
+// adviseOnDeletedUsers suggests the default of new clusters to an upgraded cluster with users.
+func (f *clusterFacts) adviseOnDeletedUsers() []Finding {
 	var nodes []int32
 	for _, m := range f.Nodes {
 		if f.nodes[m.ID].servesDeletedUsers {
@@ -41,7 +41,7 @@ func (f *clusterFacts) checkDeletedUsers() []Finding {
 	return []Finding{{Kind: FindingDeletedUsersStay, Severity: SeverityNotice, Nodes: nodes,
 		Summary:  "Deleting a user does not end the user's open Kafka connections.",
 		Evidence: []string{disconnectSetting + " is false on " + nodesInWords(nodes) + ". New clusters have it on."},
-		Remedy:   "Set it to false to keep that and end this notice, or turn it on:",
+		Remedy:   "Set it to false to keep that and end this advice, or turn it on:",
 		Commands: []string{f.command("config set broker", []string{"default", disconnectSetting + "=true"})}}}
 }
 

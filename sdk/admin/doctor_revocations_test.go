@@ -6,18 +6,25 @@ import (
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
-func TestDiagnoseRevocations(t *testing.T) {
-	serves := func(f *clusterFacts, _ *NodeVitals) {
-		n := f.nodes[1]
-		n.servesDeletedUsers = true
-		f.nodes[1] = n
+func TestAdviceOnANewFeatureIsNoFinding(t *testing.T) {
+	f := healthyFacts()
+	n := f.nodes[1]
+	n.servesDeletedUsers = true
+	f.nodes[1] = n
+	f.count()
+	if d := f.diagnose(); len(d.Advice) > 0 {
+		t.Errorf("below the setting's level, there is the advice %+v", d.Advice)
 	}
+	f.Level = disconnectLevel
+	d := f.diagnose()
+	const command = "troupe config set broker default deleted.user.disconnect.enable=true -b a:1"
+	if d.Severity() != "" || len(d.Advice) != 1 || d.Advice[0].Commands[0] != command {
+		t.Errorf("got %+v", d)
+	}
+}
+
+func TestDiagnoseRevocations(t *testing.T) {
 	runDiagnosisCases(t, []diagnosisCase{
-		{"below the setting's level", serves, "", ""},
-		{"upgraded", func(f *clusterFacts, v *NodeVitals) {
-			serves(f, v)
-			f.Level = disconnectLevel
-		}, "notice deleted-users-stay", "config set broker default deleted.user.disconnect.enable=true"},
 		{"a moved user", func(f *clusterFacts, _ *NodeVitals) {
 			f.mirrors = []protocol.MirrorStatus{{Name: "old", State: protocol.MirrorCopying, At: factsTime,
 				Gaps: []protocol.MirrorGap{{Kind: protocol.GapUnknown, IsRevocation: true, Problem: "anna stays"}}}}

@@ -8,6 +8,9 @@ import (
 // Diagnosis is the result of [Client.Diagnose].
 type Diagnosis struct {
 	Findings []Finding `json:"findings"` // the most harmful first; none in a healthy cluster
+	// Advice suggests features that the cluster does not use. Nothing is wrong, so it has no
+	// effect on [Diagnosis.Severity].
+	Advice []Finding `json:"advice"`
 	// NotChecked lists the checks that lacked their facts. They have not passed.
 	NotChecked []SkippedCheck `json:"not_checked"`
 	// Err is the cause if no broker could be used, such as a refused login. It is also a finding.

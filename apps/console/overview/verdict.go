@@ -48,7 +48,7 @@ func verdictOf(s *state) verdict {
 		return uncheckedVerdict(s)
 	}
 	d := s.check.diagnosis
-	v := verdictOn(d.Findings)
+	v := verdictOn(slices.Concat(d.Findings, d.Advice))
 	v.NotChecked = d.NotChecked
 	v.Note = "Checked just now"
 	if age := time.Since(s.check.began); age > 3*refresh {
