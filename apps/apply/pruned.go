@@ -32,8 +32,8 @@ func prunedTopics(p *plan.Plan) (names []string) {
 	return names
 }
 
-// makePlan plans again after a look into the topics that would be pruned. A consumer can give its
-// dead-letter topic any name, and only the records show it.
+// makePlan plans again after a look into the topics that would be pruned, and at the connectors. A
+// consumer can give its dead-letter topic any name, and only the records show it.
 func (r *reader) makePlan(ctx context.Context) (*plan.Plan, error) {
 	p := plan.Make(r.files, &r.state, r.Options.Options)
 	names := prunedTopics(p)
@@ -47,6 +47,9 @@ func (r *reader) makePlan(ctx context.Context) (*plan.Plan, error) {
 	r.state.Samples = map[string]plan.Sample{}
 	for _, t := range survey.Topics {
 		r.state.Samples[t.Name] = r.sample(ctx, t)
+	}
+	if r.state.Connectors == nil {
+		r.state.Stored = r.readStoredConnectors(ctx)
 	}
 	return plan.Make(r.files, &r.state, r.Options.Options), nil
 }

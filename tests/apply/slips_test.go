@@ -49,9 +49,13 @@ func TestPruningKeepsDeadLetters(t *testing.T) {
 		must(t, c.connect().Kafka.ProduceSync(t.Context(), letter).FirstErr())
 	}
 	const prune, file = "--prune --scope x.* --yes", "topics: {x.a: }"
-	alone.run(0, "apply -f - "+prune, file, "add --connect", unchanged)
-	alone.apply(4, "--exit-code "+prune, file)
 	c.apply(0, prune, file+sink, "x.rejected is not pruned", "x.parked is not pruned", "- topic x.old", "1 deleted")
+
+	t.Log("without a worker, its topics show the connector")
+	alone.apply(0, "", "topics: {x.unused: }")
+	alone.apply(0, prune, file, "x.rejected is not pruned: it seems to belong to the connector c", "- topic x.unused",
+		"1 deleted")
+	alone.apply(0, "--exit-code "+prune, file)
 }
 
 func TestARemovedRightIsDrift(t *testing.T) {

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/troupe-broker/troupe/internal/client/topicuse"
@@ -21,28 +22,33 @@ func (p *planner) findOwners() {
 			p.addOwner(name, p.state.Connectors[name])
 		}
 	}
-	if p.state.Connectors != nil {
-		return
-	}
-	for name := range p.state.Topics {
-		if p.state.isNamedLikeWorkers(name) {
-			p.ownersDoubt = "the cluster has Connect's topics, and a connector may use it: add --connect"
+	stored := p.state.Stored
+	for _, group := range keys(stored.ByGroup) {
+		for _, name := range keys(stored.ByGroup[group]) {
+			p.addOwner(name, stored.ByGroup[group][name])
 		}
+	}
+	if stored.Err != nil {
+		p.unchecked = fmt.Sprintf("the connectors cannot be read (%v): add --connect", stored.Err)
 	}
 }
 
 func (p *planner) addOwner(name string, c ConnectorState) {
+	doubt := &p.unchecked
+	if c.Wanted != nil {
+		doubt = &p.ownersDoubt
+	}
 	for _, settings := range []map[string]string{c.Stored, c.Wanted} {
 		named, unresolved := topicuse.OfConnector(name, settings)
 		for _, topic := range append(named, c.Topics...) {
 			p.owners[topic] = "the connector " + name
 		}
 		if unresolved != "" {
-			p.ownersDoubt = fmt.Sprintf("only the worker knows the %s of the connector %s", unresolved, name)
+			*doubt = fmt.Sprintf("only the worker knows the %s of the connector %s", unresolved, name)
 		}
 	}
 	if c.HidesTopics {
-		p.ownersDoubt = "the worker does not report the topics of the connector " + name
+		*doubt = "the worker does not report the topics of the connector " + name
 	}
 }
 
@@ -77,6 +83,11 @@ func (p *planner) doubtAbout(name string) string {
 		return fmt.Sprintf("it may have dead letters, and cannot be read: %v", err)
 	}
 	return p.ownersDoubt
+}
+
+// WorkerTopics returns the topics that are named like those of Connect's workers.
+func (s *State) WorkerTopics() []string {
+	return slices.DeleteFunc(keys(s.Topics), func(name string) bool { return !s.isNamedLikeWorkers(name) })
 }
 
 func (s *State) isOfWorkers(topic string) bool {

@@ -88,8 +88,10 @@ type planner struct {
 	unpruned map[Kind][]string
 	// owners has the connector or group that names a topic.
 	owners map[string]string
-	// ownersDoubt is why owners may be incomplete.
+	// ownersDoubt is why a connector of the files may have a topic that owners lacks.
 	ownersDoubt string
+	// unchecked is why any other connector may have one. That is no evidence against a deletion.
+	unchecked string
 }
 
 // Make returns the plan for a manifest and a state.

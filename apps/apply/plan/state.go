@@ -26,8 +26,17 @@ type State struct {
 	Schemas *transfer.Snapshot
 	// Connectors is nil without a worker.
 	Connectors map[string]ConnectorState
+	// Stored has what Connect's topics show of the connectors, if no worker was asked.
+	Stored StoredConnectors
 	// Samples are taken of the topics that would be pruned.
 	Samples map[string]Sample
+}
+
+// StoredConnectors are read from the topics of all groups of workers. Names can repeat.
+type StoredConnectors struct {
+	ByGroup map[string]map[string]ConnectorState
+	// Err is why some may be missing.
+	Err error
 }
 
 // Sample describes the last records of a topic.

@@ -150,12 +150,20 @@ func (p *planner) pruneTopics() {
 		case p.doubtAbout(name) != "" && !p.Prune.hasExactly(Topic, name) && !p.state.Topics[name].IsUndeletable:
 			p.differ(manifest.Place{}, "topic %s is not pruned: %s; --scope topic:%[1]s deletes it",
 				name, p.doubtAbout(name))
-		case p.state.Samples[name].IsForbidden:
-			p.Warn(manifest.Place{}, "topic %s is not searched for dead letters: the user lacks the right READ", name)
-			fallthrough
 		default:
+			p.warnOfUnchecked(name)
 			p.deleteTopic(name)
 		}
+	}
+}
+
+// warnOfUnchecked names the checks that a pruned topic has not had.
+func (p *planner) warnOfUnchecked(name string) {
+	if p.state.Samples[name].IsForbidden {
+		p.Warn(manifest.Place{}, "topic %s is not searched for dead letters: the user lacks the right READ", name)
+	}
+	if p.unchecked != "" && !p.Prune.hasExactly(Topic, name) {
+		p.Warn(manifest.Place{}, "topic %s is pruned although a connector may use it: %s", name, p.unchecked)
 	}
 }
 
