@@ -37,12 +37,16 @@ type folder string
 
 func (f folder) path(entry string) string { return filepath.Join(string(f), entry) }
 
+// folderVersion is the format of a folder. A summary without a version has this first format.
+const folderVersion = 1
+
 // summary is the content of the summaryFile, and a stored format.
 type summary struct {
-	Name   syncName  `json:"name"`
-	Source string    `json:"source"`
-	Target string    `json:"target"`
-	Time   time.Time `json:"time"`
+	Version int       `json:"version"`
+	Name    syncName  `json:"name"`
+	Source  string    `json:"source"`
+	Target  string    `json:"target"`
+	Time    time.Time `json:"time"`
 	// Errors are from the tasks that are failed.
 	Errors []string `json:"errors,omitempty"`
 	// Tables has the form of a task's details.
@@ -77,13 +81,21 @@ func (f folder) load() (s summary, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, nil
 	}
-	if err == nil && (json.Unmarshal(content, &s) != nil || s.Name == "") {
-		err = fmt.Errorf("%s is damaged, or not from troupe table sync", f.path(summaryFile))
+	if err != nil {
+		return s, err
 	}
-	return s, err
+	// The version is decoded even if other fields have changed their types.
+	switch err := json.Unmarshal(content, &s); {
+	case s.Version > folderVersion:
+		return s, fmt.Errorf("%s is from a later release of troupe: use that release", f)
+	case err != nil || s.Name == "":
+		return s, fmt.Errorf("%s is damaged, or not from troupe table sync", f.path(summaryFile))
+	}
+	return s, nil
 }
 
 func (f folder) save(s summary) error {
+	s.Version = folderVersion
 	content, err := json.Marshal(s)
 	if err != nil {
 		return err

@@ -146,3 +146,21 @@ func TestAFolderKeepsOtherFiles(t *testing.T) {
 		t.Errorf("the removal has left %v (%v)", left, err)
 	}
 }
+
+func TestAFolderOfALaterReleaseIsRefused(t *testing.T) {
+	f := folder(t.TempDir())
+	if err := f.save(summary{Name: "shop"}); err != nil {
+		t.Fatal(err)
+	}
+	if s, err := f.load(); err != nil || s.Version != folderVersion {
+		t.Errorf("a new summary has the version %d (%v)", s.Version, err)
+	}
+	for content, isLater := range map[string]bool{`{"name":"shop"}`: false, `{"name":[],"version":2}`: true} {
+		if err := os.WriteFile(f.path(summaryFile), []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := f.load(); (err != nil) != isLater || (isLater && !strings.Contains(err.Error(), "later release")) {
+			t.Errorf("%s: %v", content, err)
+		}
+	}
+}
