@@ -101,8 +101,8 @@ func (s *recordSender) run(ctx context.Context, options []kgo.Opt, in io.Reader,
 	return err
 }
 
-// explainPolicy names the mirror or the limit for which the broker has refused a record. franz-go
-// passes on only the code.
+// explainPolicy names the mirror, the stream or the limit for which the broker has refused a
+// record. franz-go passes on only the code.
 func (s *recordSender) explainPolicy(ctx context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,6 +111,10 @@ func (s *recordSender) explainPolicy(ctx context.Context) {
 	}
 	if err := refuseCopies(ctx, s.client, "write to it", s.topic); err != nil {
 		s.first.err = fmt.Errorf("%w (%s)", err, kerr.PolicyViolation.Message)
+		return
+	}
+	if reason := s.refusals.Policy(s.topic); reason != "" {
+		s.first.err = fault.WithBrokerMessage(kerr.PolicyViolation, reason)
 		return
 	}
 	valid, _ := kadm.NewClient(s.client).ValidateCreateTopics(ctx, -1, -1, nil, s.topic)

@@ -5,11 +5,14 @@ package jetstream
 import (
 	"errors"
 	"maps"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/tests/broker"
 )
 
 func TestStreamsThatNeedOnePartition(t *testing.T) {
@@ -172,6 +175,11 @@ func TestFullStreamRefusesKafkaProducers(t *testing.T) {
 	b.runScript(t, `messages T => 1:t.a 2:t.b`)
 	b.wantProduceError(t, "T", "c", kerr.PolicyViolation)
 	b.wantProduceError(t, "B", "too-long", kerr.PolicyViolation)
+	command := broker.Command(t, "produce", "T", "-b", b.kafka.OptValue(kgo.SeedBrokers).([]string)[0])
+	command.Stdin = strings.NewReader("c\n")
+	if out, err := command.CombinedOutput(); err == nil || !strings.Contains(string(out), "discards new messages") {
+		t.Errorf("the command does not name the cause: %v: %s", err, out)
+	}
 	b.runScript(t, `
 		messages T => 1:t.a 2:t.b
 		api STREAM.PURGE.T {"filter":"t.a"}

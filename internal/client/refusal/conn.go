@@ -92,7 +92,8 @@ func (c *observedConn) take(b []byte) []byte {
 
 func (c *observedConn) observe(q request, body []byte) {
 	// Most responses need no parsing.
-	if len(body) == 0 || q.key == kmsg.Produce && !bytes.Contains(body, []byte{0, byte(kerr.InvalidRecord.Code)}) {
+	mayHave := func(e *kerr.Error) bool { return bytes.Contains(body, []byte{0, byte(e.Code)}) }
+	if len(body) == 0 || (q.key == kmsg.Produce && !mayHave(kerr.InvalidRecord) && !mayHave(kerr.PolicyViolation)) {
 		return
 	}
 	response := q.key.Response()

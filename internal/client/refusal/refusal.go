@@ -1,5 +1,5 @@
-// Package refusal learns why a broker has answered INVALID_RECORD, for the SDK and the commands. It
-// is no stable API.
+// Package refusal learns why a broker has answered INVALID_RECORD or POLICY_VIOLATION, for the SDK
+// and the commands. It is no stable API.
 //
 // A broker sends the reason and the index of the record, but franz-go passes on only the code.
 // Sending a refused record again to learn more could write it out of order. So the reason is read
@@ -47,6 +47,8 @@ type topic struct {
 	id          [16]byte
 	first, last map[int32]Refusal
 	time        atomic.Int64
+	// policy is the reason of the last POLICY_VIOLATION, which the other fields do not count.
+	policy string
 }
 
 // Options returns those with which a client adds to the log. They follow the options of like.
@@ -93,6 +95,13 @@ func (l *Log) First(name string, partition int32) Refusal {
 	return Refusal{Index: -1}
 }
 
+// Policy returns the reason of a topic's last POLICY_VIOLATION; empty if none is known.
+func (l *Log) Policy(name string) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.topic(name).policy
+}
+
 // Explain takes the error that franz-go reports for a record. It returns an *Error in its place if
 // it knows the reason.
 func (l *Log) Explain(r *kgo.Record, err error) error {
@@ -129,8 +138,11 @@ func (l *Log) Add(response *kmsg.ProduceResponse) {
 			}
 		}
 		for i, p := range t.Partitions {
-			if p.ErrorCode == kerr.InvalidRecord.Code {
+			switch {
+			case p.ErrorCode == kerr.InvalidRecord.Code:
 				l.topic(t.Topic).add(&t.Partitions[i])
+			case p.ErrorCode == kerr.PolicyViolation.Code && p.ErrorMessage != nil:
+				l.topic(t.Topic).policy = *p.ErrorMessage
 			}
 		}
 	}
