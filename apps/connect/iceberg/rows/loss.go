@@ -130,7 +130,7 @@ func (b *Builder) compareForms(c *column, d connect.Data, value any) error {
 	_, _, isDecimal := convert.Decimal(d)
 	switch {
 	case from == to, to == spec.UUID && logicalName(d.Schema) == "uuid":
-	case from != spec.Unknown && isInteger(to):
+	case from != spec.Unknown && isNumber(to):
 		return errForm
 	case from != spec.Unknown && !(hasDate(from) && hasDate(to)), isDecimal && isBytes(to):
 		return errMeaning

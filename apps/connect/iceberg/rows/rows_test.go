@@ -104,3 +104,25 @@ func TestAnObjectWithVeryManyKeysBecomesAMap(t *testing.T) {
 		}
 	}
 }
+
+func TestAGivenNumberColumnTakesATimeAsItsNumber(t *testing.T) {
+	instant := connect.Data{Value: int64(1767323045000),
+		Schema: &connect.Schema{Type: connect.TypeInt64, Name: connect.TimestampName}}
+	day := connect.Data{Value: int32(20455), Schema: &connect.Schema{Type: connect.TypeInt32, Name: connect.DateName}}
+	for _, c := range []struct {
+		column string
+		value  connect.Data
+		want   string
+	}{
+		{"long", instant, "[1767323045000] <nil> 1"}, {"double", instant, "[1.767323045e+12] <nil> 1"},
+		{"decimal(20, 0)", instant, "[[1 155 124 169 140 136]] <nil> 1"}, {"double", day, "[20455] <nil> 1"},
+		{"decimal(9, 0)", day, "[[79 231]] <nil> 1"}, {"float", instant, "loses digits"},
+		{"date", instant, "target.type=Date"}, {"date", day, "[20455] <nil> 0"},
+	} {
+		b := (&Rules{}).NewBuilder(icetest.Schema(icetest.Column("v", c.column)), nil)
+		row, err := b.Build([]Field{{Name: "v", Data: c.value}})
+		if got := fmt.Sprint(row, err, len(b.Changes())); !strings.Contains(got, c.want) {
+			t.Errorf("%s in a column of %s gives %s, want %s", c.value.Schema.Name, c.column, got, c.want)
+		}
+	}
+}

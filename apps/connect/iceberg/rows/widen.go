@@ -75,6 +75,9 @@ func (b *Builder) refusal(c *column, d connect.Data, cause error) error {
 		value = decimalType(wideScale)
 	}
 	err := fmt.Errorf("its column has the type %v, and %w", c.Type, cause)
+	if cause == errClock {
+		err = fmt.Errorf("%w (the transform TimestampConverter with target.type=Date keeps only the date)", err)
+	}
 	switch {
 	case (cause == errSeconds || cause == errUnit) && (c.isChosen || !c.followsValue(d)):
 		return r.adviseUnit(err, c.path, c.Type)
