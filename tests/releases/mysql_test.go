@@ -26,7 +26,11 @@ var mysqlCaptures = map[string]string{
 // binlog and identity, so the stored positions hold unchanged.
 func TestMySQLOffsets(t *testing.T) {
 	released := []string{"r map[card:*** id:1 note:a]", "c map[id:2 note:b pan:***]"}
-	write := func(t *testing.T, _ release, dir string) {
+	write := func(t *testing.T, r release, dir string) {
+		scope := ""
+		if r.level >= 6 { // its default would read the table again after the rename
+			scope = " snapshot.altered.scope=values"
+		}
 		db := startMySQL(t)
 		db.session.Run("CREATE TABLE orders (id int PRIMARY KEY, note text, card text)", "CREATE TABLE copies (n int)",
 			"INSERT INTO orders VALUES (1, 'a', 'secret')")
@@ -35,7 +39,7 @@ func TestMySQLOffsets(t *testing.T) {
 		for name, class := range mysqlCaptures {
 			w.create(t, name, "connector.class="+class+" topic.prefix="+name+" database.hostname=127.0.0.1 "+
 				"database.port=${env:CONNECT_PORT} database.user=root table.include.list=shop.orders "+
-				"column.mask.with.3.chars=shop.orders.card value.converter.schemas.enable=false"+javaJSON)
+				"column.mask.with.3.chars=shop.orders.card value.converter.schemas.enable=false"+javaJSON+scope)
 		}
 		awaitOrders(t, b, released[0])
 		db.session.Run("ALTER TABLE orders RENAME COLUMN card TO pan", "INSERT INTO orders VALUES (2, 'b', 'secret')")

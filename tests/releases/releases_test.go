@@ -1,8 +1,8 @@
 //go:build integration
 
 // Package releases opens, with this program, what the programs of earlier releases have stored:
-// data directories, a tier, a backup, queues, a mirror, a stream application's state, and the
-// offsets of connectors.
+// data directories, a tier, a backup, queues, a mirror, a stream application's state, the offsets
+// of connectors, deleted topics, a copy's checkpoint and a sync's folder.
 //
 // A fixture is an archive in testdata/COMMIT. Each test has two halves. The first writes the
 // fixture with a release's programs, and runs only under the script record. The second unpacks the
@@ -40,7 +40,8 @@ type release struct {
 	level int
 }
 
-var releases = []release{{"bc3b64f", 1}, {"2bc27bd", 2}, {"35025f38", 3}, {"073f6910", 4}, {"795a08f9", 5}}
+var releases = []release{{"bc3b64f", 1}, {"2bc27bd", 2}, {"35025f38", 3}, {"073f6910", 4}, {"795a08f9", 5},
+	{"bf398504", 6}}
 
 // withFixture runs check on an unpacked fixture of each release from a level on. With -record,
 // write first fills an empty directory for the release that is being recorded.
