@@ -21,7 +21,8 @@ import (
 const (
 	release040  = "073f6910"
 	release050  = "795a08f9"
-	lastRelease = release050
+	release060  = "bf398504"
+	lastRelease = release060
 	checkout    = ""
 )
 
@@ -31,8 +32,13 @@ var (
 	showsAll    = flag.Bool("show", false, "log the result of each step")
 )
 
-func TestTwoBuilds(t *testing.T) {
-	c := newComparison(t, *olderCommit, *newerCommit)
+func TestTwoBuilds(t *testing.T) { compareAllScripts(t, *olderCommit, *newerCommit) }
+
+// TestComparedWith050 keeps what 0.6.0 has changed within the listed corrections.
+func TestComparedWith050(t *testing.T) { compareAllScripts(t, release050, checkout) }
+
+func compareAllScripts(t *testing.T, older, newer string) {
+	c := newComparison(t, older, newer)
 	c.hasFreshRun = true
 	inParallel(t, allScripts(t), c.wantOnlyCorrections)
 }
@@ -135,7 +141,8 @@ func readCorrections(t *testing.T) (all []correction) {
 	must(t, err)
 	must(t, yaml.Unmarshal(content, &all))
 	for _, c := range all {
-		isCompared := (c.Older == lastRelease || c.Older == release040) && slices.Contains(allScripts(t), c.Script)
+		isCompared := slices.Contains([]string{lastRelease, release050, release040}, c.Older) &&
+			slices.Contains(allScripts(t), c.Script)
 		if !isCompared || c.Reason == "" || len(c.Patterns) == 0 {
 			t.Fatalf("a correction needs a compared release, a script, a reason and patterns: %+v", c)
 		}

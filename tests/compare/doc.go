@@ -21,6 +21,12 @@
 // older result was wrong. A pattern that matches nothing fails too. After a release, change
 // lastRelease and delete the corrections that no test uses any more.
 //
+// # An upgrade in place
+//
+// TestUpgradeInPlace replaces the nodes and the worker of a secured cluster while its clients run.
+// Every command that only reads must keep its exit code and the types in its JSON. A new command
+// must be listed in readers_test.go, as one that reads or as one that does not.
+//
 // # Scripts
 //
 // Each testdata/*.txtar has a step in each line, followed by the files of its working directory.
