@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/tests/broker"
 )
 
-const newestLevel = 6
+const newestLevel = 7
 
 // release is an earlier version from which clusters are upgraded.
 type release struct {
@@ -21,7 +21,11 @@ type release struct {
 	build  func() ([]byte, error)
 }
 
-var lastRelease, olderRelease = newRelease("795a08f9", 5), newRelease("073f6910", 4)
+var (
+	lastRelease = newRelease("bf398504", 6)
+	release050  = newRelease("795a08f9", 5)
+	release040  = newRelease("073f6910", 4)
+)
 
 func newRelease(commit string, level int) *release {
 	return &release{commit, level, sync.OnceValues(exec.Command("../releases/build", commit).Output)}

@@ -49,12 +49,16 @@ var allOperations = []operation{
 		steps: "The same runbook without the distance. The link stalls once, and the failback waits until " +
 			"retention has deleted the old primary's short-lived records."},
 	{name: "upgrade", perform: (*run).upgrade, from: lastRelease, raisesLevel: true,
-		steps: "A [rolling upgrade](../operate/upgrade.md#rolling-upgrade) from 0.5.0, which then raises the feature level."},
+		steps: "A [rolling upgrade](../operate/upgrade.md#rolling-upgrade) from 0.6.0, which then raises the feature level."},
 	{name: "rollback", perform: (*run).rollBack, from: lastRelease,
 		steps: "An upgrade with a held level, and a [rollback](../operate/upgrade.md#roll-back) " +
-			"of nodes and workers to 0.5.0."},
-	{name: "upgrade-0.4", perform: (*run).upgrade, from: olderRelease, raisesLevel: true,
+			"of nodes and workers to 0.6.0."},
+	{name: "upgrade-0.5", perform: (*run).upgrade, from: release050, raisesLevel: true,
+		steps: "The same upgrade straight from 0.5.0."},
+	{name: "rollback-0.5", perform: (*run).rollBack, from: release050,
+		steps: "The same rollback for a cluster of 0.5.0."},
+	{name: "upgrade-0.4", perform: (*run).upgrade, from: release040, raisesLevel: true,
 		steps: "The same upgrade straight from 0.4.0."},
-	{name: "rollback-0.4", perform: (*run).rollBack, from: olderRelease,
+	{name: "rollback-0.4", perform: (*run).rollBack, from: release040,
 		steps: "The same rollback for a cluster of 0.4.0."},
 }

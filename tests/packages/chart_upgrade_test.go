@@ -13,7 +13,7 @@ import (
 )
 
 // The commits of releases. Each is also the tag of the image with that release's binary.
-const release040, release050 = "073f6910", "795a08f9"
+const release040, release050, release060 = "073f6910", "795a08f9", "bf398504"
 
 // releasedChart returns the folder with a release's chart.
 func releasedChart(t *testing.T, commit string) string {
@@ -47,9 +47,11 @@ func (s *secured) roll(l *load, what string, command *exec.Cmd) {
 	l.progress(what)
 }
 
-func TestChartUpgradesFromRelease(t *testing.T) { upgradeChart(t, release050) }
+func TestChartUpgradesFromRelease(t *testing.T) { upgradeChart(t, release060) }
 
-func TestChartUpgradesFromOlderRelease(t *testing.T) { upgradeChart(t, release040) }
+func TestChartUpgradesFrom050(t *testing.T) { upgradeChart(t, release050) }
+
+func TestChartUpgradesFrom040(t *testing.T) { upgradeChart(t, release040) }
 
 func upgradeChart(t *testing.T, commit string) {
 	oauth := inline(t, `

@@ -32,11 +32,12 @@ const (
 	third   = "35025f38"
 	fourth  = "073f6910"
 	fifth   = "795a08f9"
+	sixth   = "bf398504"
 	current = ""
 )
 
 // newest is the feature level of this program.
-const newest = 6
+const newest = 7
 
 // patience bounds each wait for a state. It is no promised limit.
 const patience = time.Minute

@@ -22,7 +22,7 @@ import (
 // Troupe's own requests, whose two sides could otherwise change together.
 
 func withReleasedCommands(t *testing.T, test func(t *testing.T, release string)) {
-	for _, release := range []string{fourth, fifth} {
+	for _, release := range []string{fourth, fifth, sixth} {
 		t.Run(release, func(t *testing.T) { test(t, release) })
 	}
 }

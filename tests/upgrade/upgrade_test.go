@@ -83,7 +83,7 @@ func TestUpgradeFromTheFirstRelease(t *testing.T) {
 }
 
 func TestHeldClusterReturnsToItsRelease(t *testing.T) {
-	for i, release := range []string{first, second, third, fourth, fifth} {
+	for i, release := range []string{first, second, third, fourth, fifth, sixth} {
 		t.Run(release, func(t *testing.T) {
 			c, level := newCluster(t, release != first, release, release, release), i+1
 			l := startLoad(c)
