@@ -8,7 +8,7 @@ import (
 )
 
 // A lost connection may be a crashed worker or a restarted proxy. With keep-alive the heartbeats
-// decide: the leases of the connection stay, and end as a crash when their member is silent or gone.
+// decide: the connection's leases stay, and end as a crash when their member is silent or gone.
 
 // missedHeartbeats is how many intervals a member may be silent after a lost connection.
 const missedHeartbeats = 3
