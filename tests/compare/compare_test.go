@@ -113,14 +113,23 @@ func (c *comparison) differences(t *testing.T, name string) (all []string) {
 	return all
 }
 
-func (c *comparison) wantOnlyCorrections(t *testing.T, script string) {
+// correctionsOf returns the patterns of the differences that a script may have between two builds.
+func correctionsOf(t *testing.T, script string, older, newer build) []*regexp.Regexp {
 	var patterns []string
 	for _, entry := range readCorrections(t) {
-		if entry.Script == script && entry.Older == c.older.commit && c.newer.commit == checkout {
+		if entry.Script == script && entry.Older == older.commit && newer.commit == checkout {
 			patterns = append(patterns, entry.Patterns...)
 		}
 	}
-	unlisted, unused := Unmatched(c.differences(t, script), compile(patterns))
+	return compile(patterns)
+}
+
+func (c *comparison) wantOnlyCorrections(t *testing.T, script string) {
+	wantOnly(t, c.differences(t, script), correctionsOf(t, script, c.older, c.newer))
+}
+
+func wantOnly(t *testing.T, differences []string, corrections []*regexp.Regexp) {
+	unlisted, unused := Unmatched(differences, corrections)
 	if len(unlisted) > 0 {
 		t.Errorf("undo these differences, or list them in testdata/corrections.yaml if the older result was wrong:\n%s",
 			strings.Join(unlisted, "\n"))
@@ -142,7 +151,7 @@ func readCorrections(t *testing.T) (all []correction) {
 	must(t, yaml.Unmarshal(content, &all))
 	for _, c := range all {
 		isCompared := slices.Contains([]string{lastRelease, release050, release040}, c.Older) &&
-			slices.Contains(allScripts(t), c.Script)
+			slices.Contains(append(allScripts(t), inPlace), c.Script)
 		if !isCompared || c.Reason == "" || len(c.Patterns) == 0 {
 			t.Fatalf("a correction needs a compared release, a script, a reason and patterns: %+v", c)
 		}

@@ -14,6 +14,13 @@ import (
 	"github.com/troupe-broker/troupe/tests/wait"
 )
 
+const (
+	// inPlace stands for TestUpgradeInPlace in the script of a correction.
+	inPlace = "in-place"
+	// settling is how long a cluster may take to come to rest after its restarts.
+	settling = 30 * time.Second
+)
+
 // TestUpgradeInPlace holds the rule that an upgrade alone changes no exit code and no type.
 func TestUpgradeInPlace(t *testing.T) {
 	for _, commit := range []string{lastRelease, release050} {
@@ -32,9 +39,9 @@ func upgradeInPlace(t *testing.T, older, newer build) {
 	before := map[string]Types{}
 	for _, line := range readers {
 		if hasCommand(commands, line) {
-			s.awaitReading(older, line, func(types Types) error {
-				before[line] = types
-				return nil
+			wait.For(t, settling, line, func() (err error) {
+				before[line], err = s.read(older, line)
+				return err
 			})
 		}
 	}
@@ -45,44 +52,42 @@ func upgradeInPlace(t *testing.T, older, newer build) {
 	s.prepareReading()
 	clients.awaitCaughtUp()
 
-	// Scripts may run the command of either build.
-	for _, b := range []build{newer, older} {
-		for _, line := range slices.Sorted(maps.Keys(before)) {
-			if b.commit == newer.commit || strings.Contains(line, "$LOGIN") {
-				s.awaitReading(b, line, before[line].wantIn)
-			}
-		}
-	}
-}
-
-func (t Types) wantIn(newer Types) error {
-	if changes := t.Changes(newer); len(changes) > 0 {
-		return errors.New(strings.Join(changes, "\n"))
-	}
-	return nil
-}
-
-// settling is how long a command may take to show a cluster that is at rest.
-const settling = 30 * time.Second
-
-// awaitReading repeats a command until it succeeds, and check accepts the types in its JSON.
-func (s *site) awaitReading(b build, line string, check func(Types) error) {
-	err := wait.Poll(settling, func() error {
-		o := s.command(b, "", line)
-		if o.exit != 0 {
-			return fmt.Errorf("exit code %d\n%.3000s%s", o.exit, o.text, o.problems)
-		}
-		types := Types{}
-		if strings.Contains(line, "--json") || strings.Contains(line, " dump ") {
-			values, err := parseJSON(o.text)
+	corrections := correctionsOf(t, inPlace, older, newer)
+	var all []string
+	compare := func(b build, line string) {
+		var changes []string
+		_ = wait.Poll(settling, func() error { // wantOnly reports what remains
+			after, err := s.read(b, line)
+			changes = before[line].Changes(after)
 			if err != nil {
-				return err
+				changes = []string{fmt.Sprintf("%s, of version %v: %v", line, b.version, err)}
 			}
-			types.Add("", values)
-		}
-		return check(types)
-	})
-	if err != nil {
-		s.t.Errorf("troupe %s, of version %v: %v", line, b.version, err)
+			if unlisted, _ := Unmatched(changes, corrections); len(unlisted) > 0 {
+				return errors.New("it differs")
+			}
+			return nil
+		})
+		all = append(all, changes...)
 	}
+	for _, line := range slices.Sorted(maps.Keys(before)) {
+		compare(newer, line)
+		if strings.Contains(line, "$LOGIN") { // a script on another machine may keep its older command
+			compare(older, line)
+		}
+	}
+	wantOnly(t, all, corrections)
+}
+
+// read runs a command that must succeed, and returns the types in its JSON.
+func (s *site) read(b build, line string) (Types, error) {
+	o, types := s.command(b, "", line), Types{}
+	if o.exit != 0 {
+		return nil, fmt.Errorf("exit code %d\n%.3000s%s", o.exit, o.text, o.problems)
+	}
+	if !strings.Contains(line, "--json") && !strings.Contains(line, " dump ") {
+		return types, nil
+	}
+	values, err := parseJSON(o.text)
+	types.Add(line+" > ", values)
+	return types, err
 }

@@ -35,3 +35,8 @@
   script: names
   reason: A size with a unit, log.segment.bytes=1GB, was refused.
   patterns: ['config check wrong\.properties --json > output > 0 > 2(: lost note| > status: "wrong" became "used")$']
+
+- older: bf398504
+  script: in-place
+  reason: A consumer that had read everything had no lag, if it had never committed in a quiet partition.
+  patterns: ['^group describe billing .*\]\.lag(_seconds)?: \[null\] became \[number\]$']
