@@ -15,3 +15,6 @@ func dataSync(fd uintptr) error {
 
 // dropCached does nothing, because macOS has no such hint for a part of a file.
 func dropCached(uintptr, int64, int64) error { return nil }
+
+// BlockBytes returns the unit in which statfs counts blocks.
+func BlockBytes(s *unix.Statfs_t) int64 { return int64(s.Bsize) }

@@ -21,7 +21,12 @@ func usage(path string) (total, free int64, err error) {
 	if err := unix.Statfs(path, &s); err != nil {
 		return 0, 0, err
 	}
-	return int64(s.Blocks) * int64(s.Bsize), int64(s.Bavail) * int64(s.Bsize), nil
+	total, free = usageOf(&s)
+	return total, free, nil
+}
+
+func usageOf(s *unix.Statfs_t) (total, free int64) {
+	return int64(s.Blocks) * BlockBytes(s), int64(s.Bavail) * BlockBytes(s)
 }
 
 func lock(fd uintptr) error {

@@ -94,5 +94,5 @@ func (d *ext4) delaySyncs(by time.Duration) (undo func()) {
 func (d *ext4) freeBytes(t *testing.T) int64 {
 	var stat unix.Statfs_t
 	must(t, unix.Statfs(d.dir, &stat))
-	return int64(stat.Bavail) * stat.Bsize
+	return int64(stat.Bavail) * stat.Frsize
 }

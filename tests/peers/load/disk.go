@@ -77,7 +77,7 @@ func checkRoom(records int64) error {
 	if err := errors.Join(err, syscall.Statfs(root, &disk)); err != nil {
 		return err
 	}
-	if free, needed := float64(disk.Bavail)*float64(disk.Bsize), 1.05*float64(records)+reserve; free < needed {
+	if free, needed := float64(disk.Bavail)*float64(disk.Frsize), 1.05*float64(records)+reserve; free < needed {
 		return fmt.Errorf("%s has %.0f GB free, and needs %.0f GB", root, free/1e9, needed/1e9)
 	}
 	return nil
