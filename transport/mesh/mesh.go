@@ -29,6 +29,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/url"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -53,6 +54,11 @@ type Mesh struct {
 	peers  map[message.NodeID]*peer
 	list   []*peer // the same as peers, never changed in place
 	closed bool
+
+	// reloading guards redials, and orders the changes of the server's options.
+	reloading sync.Mutex
+	// redials has the URLs that were added for each address of a missing node.
+	redials map[string][]*url.URL
 
 	// addresses are those of the nodes with a route, never changed in place.
 	addresses atomic.Pointer[map[message.NodeID]string]
@@ -85,6 +91,7 @@ func Open(o Options) (*Mesh, error) {
 		return nil, err
 	}
 	m := &Mesh{opts: o, server: s, peers: map[message.NodeID]*peer{}, brokenPeers: make(chan *peer, peersMax)}
+	m.redials = map[string][]*url.URL{}
 	m.tls.Store(o.TLS)
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	if err := m.openLanes(); err != nil {
@@ -94,6 +101,7 @@ func Open(o Options) (*Mesh, error) {
 	m.running.Go(m.bulk.accept)
 	m.running.Go(m.reportPeersDown)
 	m.running.Go(m.watchRoutes)
+	m.running.Go(m.seekNodes)
 	return m, nil
 }
 
@@ -120,17 +128,25 @@ func (m *Mesh) BulkAddr() string { return m.bulk.listener.Addr().String() }
 // ReloadTLS sets other certificates, keys or authorities for new connections. Existing connections
 // stay. The mesh must have been opened with TLS.
 func (m *Mesh) ReloadTLS(c *tls.Config) error {
-	o := m.opts
-	o.TLS = c
-	next, err := o.natsOptions()
-	if err == nil {
-		err = m.server.ReloadOptions(next)
-	}
-	if err != nil {
+	m.reloading.Lock()
+	defer m.reloading.Unlock()
+	if err := m.reloadServer(c); err != nil {
 		return fmt.Errorf("mesh: take other certificates: %w", err)
 	}
 	m.tls.Store(c)
 	return nil
+}
+
+// reloadServer gives the server its options again. The caller holds m.reloading.
+func (m *Mesh) reloadServer(c *tls.Config) error {
+	o := m.opts
+	o.TLS = c
+	next, err := o.natsOptions()
+	if err != nil {
+		return err
+	}
+	next.Routes = append(next.Routes, m.redialedRoutes()...)
+	return m.server.ReloadOptions(next)
 }
 
 // Peers lists the nodes whose links are up, in order.

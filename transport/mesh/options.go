@@ -144,9 +144,13 @@ func (o *Options) routes() ([]*url.URL, error) {
 		if _, _, err := net.SplitHostPort(address); err != nil {
 			return nil, fmt.Errorf("join %q: %w: write HOST:PORT of another node's cluster listener", address, err)
 		}
-		routes = append(routes, &url.URL{Scheme: "nats-route", User: url.UserPassword(user, password(o.Secret)), Host: address})
+		routes = append(routes, o.routeTo(address))
 	}
 	return routes, nil
+}
+
+func (o *Options) routeTo(address string) *url.URL {
+	return &url.URL{Scheme: "nats-route", User: url.UserPassword(user, password(o.Secret)), Host: address}
 }
 
 // listen returns the host and port of Listen. NATS wants port -1 for a free one.
