@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
@@ -121,6 +122,35 @@ func TestLeafNode(t *testing.T) {
 	}
 	next(2)
 	next(3)
+}
+
+// A stream of a leaf node that has one of the broker's as its source notices that this was created
+// again, and copies the new one from its start.
+func TestALeafNodeCopiesARecreatedStream(t *testing.T) {
+	long.Skip(t)
+	ctx, address := t.Context(), must[[]string](t)(freeport.Find(1))[0]
+	n, near, nearJS := startNATS(t, t.TempDir(), "nats.leaf.listener="+address)
+	defer n.Close()
+	defer near.Close()
+	far, _ := startLeafNode(t, server.Options{JetStream: true, StoreDir: t.TempDir()}, address)
+	create := func(messages int) {
+		must[jetstream.Stream](t)(nearJS.CreateStream(ctx, jetstream.StreamConfig{Name: "orders"}))
+		for range messages {
+			must[*jetstream.PubAck](t)(nearJS.Publish(ctx, "orders", nil))
+		}
+	}
+	create(3)
+	copied := must[jetstream.Stream](t)(must[jetstream.JetStream](t)(jetstream.New(far)).CreateStream(ctx,
+		jetstream.StreamConfig{Name: "copy", Sources: []*jetstream.StreamSource{{Name: "orders", Domain: leafDomain}}}))
+	has := func(messages uint64) func() bool {
+		return func() bool { return must[*jetstream.StreamInfo](t)(copied.Info(ctx)).State.Msgs == messages }
+	}
+	wait.Until(t, time.Minute, "the first stream is copied", has(3))
+	if err := nearJS.DeleteStream(ctx, "orders"); err != nil {
+		t.Fatal(err)
+	}
+	create(2)
+	wait.Until(t, time.Minute, "the second stream is copied", has(5))
 }
 
 // A leaf node goes on at another node of the cluster if its own one stops. Its clients receive

@@ -40,7 +40,8 @@ func NewStreams() stage.Actor {
 // apiSubjects are the requests that Streams takes. The others go to the stream's leader directly.
 var apiSubjects = []string{"$JS.API.INFO", "$JS.API.STREAM.>", "$JS.API.CONSUMER.CREATE.>", "$JS.API.CONSUMER.DURABLE.>", "$JS.API.CONSUMER.INFO.>",
 	"$JS.API.CONSUMER.DELETE.>", "$JS.API.CONSUMER.NAMES.>", "$JS.API.CONSUMER.LIST.>", "$JS.API.CONSUMER.PAUSE.>", "$JS.API.CONSUMER.UNPIN.>",
-	"$JS.API.CONSUMER.RESET.>"}
+	"$JS.API.CONSUMER.RESET.>",
+	"$JS.API.CONSUMER.PEER.>", "$JS.API.CONSUMER.LEADER.>", "$JS.API.META.>", "$JS.API.SERVER.>", "$JS.API.ACCOUNT.>"}
 
 // apiQueue is the queue group of all nodes.
 const apiQueue = "troupe"
@@ -103,6 +104,9 @@ func (a *Streams) dispatch(c stage.Context, m *message.NATSMessage, tokens []str
 	}
 	if admission.RequiresHigherLevel(content.ParseHeader(m.Header)) {
 		return server.NewJSRequiredApiLevelError()
+	}
+	if err := refuseUnserved(m.Subject); err != nil {
+		return err
 	}
 	switch kindOf(tokens) {
 	case "INFO":
@@ -177,7 +181,18 @@ func (a *Streams) forward(c stage.Context, m *message.NATSMessage, tokens []stri
 		a.respond(c, m, server.ApiResponse{Error: server.NewJSBadRequestError()})
 		return
 	}
-	a.askOrRefuse(c, m, tokens[at], false, func(c stage.Context, data []byte) { a.reply(c, m, data) })
+	q := &leaderRequest{stream: tokens[at], subject: m.Subject, data: m.Data, identity: identityCheckOf(m, tokens)}
+	q.then = func(c stage.Context, data []byte, err *server.ApiError) {
+		switch {
+		case err != nil:
+			a.refuse(c, m, err)
+		case q.identity != nil && !isRefusal(data):
+			q.identity.reply(c, m, data)
+		default:
+			a.reply(c, m, data)
+		}
+	}
+	a.askLeader(c, q, c.Now().Add(leaderTimeout))
 }
 
 // refuse answers a request with an error, and counts it.
@@ -207,7 +222,9 @@ type leaderRequest struct {
 	pause   time.Duration
 	// created is set if the stream exists although this node may not know it yet.
 	created bool
-	then    func(c stage.Context, data []byte, err *server.ApiError)
+	// identity is nil unless the request concerns the stream's identity.
+	identity *identityCheck
+	then     func(c stage.Context, data []byte, err *server.ApiError)
 }
 
 const (
@@ -228,6 +245,10 @@ func (a *Streams) askLeader(c stage.Context, q *leaderRequest, until time.Time) 
 	}
 	if t == nil || t.Partition(partition).Leader == message.NoNode {
 		a.tryLater(c, q, until)
+		return
+	}
+	if err := q.identity.check(c, t, q.stream); err != nil {
+		q.then(c, nil, err)
 		return
 	}
 	leader := message.StreamAt(t.Partition(partition).Leader, t.PartitionID(partition))

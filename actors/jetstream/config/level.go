@@ -8,7 +8,7 @@ import (
 )
 
 // Level is the level of JetStream's API that clients can expect.
-const Level = 4
+const Level = 5
 
 // In responses, a NATS server adds its version and levels to the metadata of streams and consumers.
 // Clients send them back with a changed configuration.

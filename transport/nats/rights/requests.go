@@ -94,7 +94,7 @@ var requestKinds = func() (all subject.Routes[*requestKind]) {
 	add(requestKind{admin: true, change: "change the stream"}, "API.STREAM.UPDATE.%", "API.STREAM.UPDATE.%.>")
 	add(requestKind{admin: true, change: "restore the stream"}, "API.STREAM.RESTORE.%", "API.STREAM.RESTORE.%.>")
 	add(requestKind{admin: true}, "API.STREAM.LEADER.>", "API.STREAM.PEER.>", "API.CONSUMER.LEADER.>", "API.META.>", "API.SERVER.>",
-		"API.ACCOUNT.>", "SNAPSHOT.>")
+		"API.ACCOUNT.>", "API.STREAM.CANCEL_MOVE.>", "API.CONSUMER.PEER.>", "SNAPSHOT.>")
 	add(requestKind{lists: true}, "API.STREAM.NAMES", "API.STREAM.LIST")
 	add(requestKind{}, "API.INFO")
 	return all
