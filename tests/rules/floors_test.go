@@ -56,6 +56,8 @@ var layers = []layer{
 	{name: "TLS of clients", packages: []string{"internal/format/ssl"}, allowed: []string{"internal/format/keystore"}},
 	{name: "units of settings", packages: []string{"internal/format/units"},
 		allowed: []string{"internal/format/(text|when)"}, forbidden: environment},
+	{name: "config providers", packages: []string{"internal/format/provider"},
+		allowed: []string{"internal/format/properties"}, forbidden: environment},
 	{name: "formats", packages: []string{"internal/format/.*", "internal/protocol(/lag)?"}, forbidden: environment},
 	{name: "runbooks", packages: []string{"docs"}, forbidden: environment},
 	{name: "B-trees", packages: []string{"internal/sorted"}, forbidden: environment, actor: true},

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-broker/troupe/internal/format/properties"
+	"github.com/troupe-broker/troupe/internal/format/provider"
 )
 
 // Bounds are the secrets of a node that its operator offers to the properties of other people, and
@@ -48,16 +48,12 @@ func (b *Bounds) variable(name string) (string, error) {
 	if !isSet {
 		return "", errors.New("the variable is not set")
 	}
-	return strings.TrimRight(value, "\r\n"), nil
+	return value, nil
 }
 
-// text returns a file without the marks that editors add at its ends.
-func (b *Bounds) text(path string) (string, error) {
-	content, err := b.read(path)
-	if properties.IsUTF16(content) {
-		return "", fmt.Errorf("%s is UTF-16: save it as UTF-8", path)
-	}
-	return strings.TrimRight(strings.TrimPrefix(string(content), "\ufeff"), "\r\n"), err
+// source returns the files and variables within the bounds.
+func (b *Bounds) source() provider.Source {
+	return provider.Source{ReadFile: b.read, Variable: b.variable}
 }
 
 // read follows no link out of a directory. Its error does not show whether a file elsewhere exists.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/internal/format/properties"
+	"github.com/troupe-broker/troupe/internal/format/provider"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 )
 
@@ -66,7 +67,7 @@ func (s settings) set(name, value string) {
 // obeyed reports whether a property has an effect.
 func obeyed(name string) bool {
 	return name == "bootstrap.servers" || converters[name] != nil || synonyms[name] != "" || slices.Contains(securityProperties, name) ||
-		ofRegistry(name) || declaresProvider(name) || name == encodeHeader
+		ofRegistry(name) || provider.Declares(name) || name == encodeHeader
 }
 
 // ofRegistry reports whether a property is for the client of a schema registry, which checks it.

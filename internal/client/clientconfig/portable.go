@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/format/jaas"
 	"github.com/troupe-broker/troupe/internal/format/properties"
+	"github.com/troupe-broker/troupe/internal/format/provider"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 )
 
@@ -54,7 +55,7 @@ func Portable(address, path string) (map[string]string, error) {
 // portable leaves the references to secrets as they are, so only a node can check such a login.
 func (s settings) portable() (settings, error) {
 	maps.DeleteFunc(s, func(name, _ string) bool {
-		return name != "bootstrap.servers" && !slices.Contains(securityProperties, name) && !declaresProvider(name)
+		return name != "bootstrap.servers" && !slices.Contains(securityProperties, name) && !provider.Declares(name)
 	})
 	s, err := s.resolveExcept(allSecrets)
 	if err != nil {
@@ -65,7 +66,7 @@ func (s settings) portable() (settings, error) {
 		if i := slices.IndexFunc(allSecrets, func(name string) bool { return reference.MatchString(s[name]) }); i >= 0 {
 			slog.Warn("a reference is taken literally, since config.providers is missing", "name", allSecrets[i])
 		}
-		maps.DeleteFunc(s, func(name, _ string) bool { return declaresProvider(name) })
+		maps.DeleteFunc(s, func(name, _ string) bool { return provider.Declares(name) })
 		if _, err := s.options(nil); err != nil {
 			return nil, err
 		}

@@ -1,34 +1,19 @@
 package clientconfig
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/troupe-broker/troupe/internal/format/properties"
+	"github.com/troupe-broker/troupe/internal/format/provider"
 )
 
 // providersProperty lists the config providers of a file. As in Kafka, a text such as ${env:NAME}
 // is a reference only in a file that has it.
-const providersProperty = "config.providers"
+const providersProperty = provider.Property
 
-// reference matches ${PROVIDER:PATH:KEY} and ${PROVIDER:KEY}.
-var reference = regexp.MustCompile(`\$\{([^}:]*):([^}]*)\}`)
-
-// provider returns the value for the text after a provider's name.
-type provider func(b *Bounds, target string) (string, error)
-
-// providers are by Java's class, and by the usual name for files that leave the class out.
-var providers = map[string]provider{
-	"FileConfigProvider": fromFile, "file": fromFile,
-	"DirectoryConfigProvider": fromDirectory, "directory": fromDirectory, "dir": fromDirectory,
-	"EnvVarConfigProvider": (*Bounds).variable, "env": (*Bounds).variable,
-}
+var reference = provider.Reference
 
 // References in loginSecrets are resolved at each login. Those in tlsSecrets are resolved for each
 // connection of a node. All others are resolved when their file is read.
@@ -42,35 +27,16 @@ var (
 	allSecrets = slices.Concat(loginSecrets, tlsSecrets)
 )
 
-// declaresProvider reports whether a property lists providers, or names the class of one.
-func declaresProvider(name string) bool {
-	rest, ok := strings.CutPrefix(name, providersProperty)
-	return ok && (rest == "" || strings.HasSuffix(rest, ".class"))
-}
-
 // refers reports whether one of some properties has a reference.
 func (s settings) refers(names ...string) bool {
 	return s[providersProperty] != "" &&
 		slices.ContainsFunc(names, func(name string) bool { return reference.MatchString(s[name]) })
 }
 
-// provider returns nil unless the settings declare one that this client has.
-func (s settings) provider(name string) provider {
-	if !slices.Contains(strings.Fields(strings.ReplaceAll(s[providersProperty], ",", " ")), name) {
-		return nil
-	}
-	class := cmp.Or(s[providersProperty+"."+name+".class"], name)
-	return providers[class[strings.LastIndex(class, ".")+1:]]
-}
-
-// errNoProvider names no provider, since the text can be part of a password.
-var errNoProvider = errors.New("comes from a config provider that is missing in config.providers, " +
-	"or is not Kafka's FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider")
-
 func (s settings) checkProviders(name, value string) error {
 	for _, parts := range reference.FindAllStringSubmatch(value, -1) {
-		if s[providersProperty] != "" && s.provider(parts[1]) == nil {
-			return fmt.Errorf("%s %w", name, errNoProvider)
+		if s[providersProperty] != "" && !provider.Has(s, parts[1]) {
+			return fmt.Errorf("%s %w", name, provider.ErrUnknown)
 		}
 	}
 	return nil
@@ -85,28 +51,12 @@ type resolver struct {
 }
 
 func (r *resolver) expand(text string) (string, error) {
-	var failure error
-	text = reference.ReplaceAllStringFunc(text, func(whole string) string {
-		parts := reference.FindStringSubmatch(whole)
-		read := r.of.provider(parts[1])
-		if read == nil {
-			failure = fmt.Errorf("it %w", errNoProvider)
-		}
-		if failure != nil {
-			return ""
-		}
-		if len(r.values) == referencesMax {
-			failure = fmt.Errorf("there are more than %d references", referencesMax)
-			return ""
-		}
-		value, err := read(r.bounds, parts[2])
-		if err != nil {
-			failure = fmt.Errorf("%s: %w", whole, err)
-		}
-		r.values = append(r.values, value)
-		return value
-	})
-	return text, failure
+	if len(r.values)+len(reference.FindAllStringIndex(text, referencesMax+1)) > referencesMax {
+		return "", fmt.Errorf("there are more than %d references", referencesMax)
+	}
+	text, values, err := provider.Expand(text, r.of, r.bounds.source())
+	r.values = append(r.values, values...)
+	return text, err
 }
 
 // referencesMax limits the files that one login makes a node read.
@@ -173,35 +123,4 @@ func (s settings) resolveExcept(later []string) (settings, error) {
 	return (&resolver{of: s}).resolve(slices.DeleteFunc(slices.Sorted(maps.Keys(s)), func(name string) bool {
 		return !obeyed(name) || slices.Contains(later, name)
 	}))
-}
-
-// cutKey splits PATH:KEY. A path can begin with a drive of Windows.
-func cutKey(target string) (path, key string, hasKey bool) {
-	drive := filepath.VolumeName(target)
-	path, key, hasKey = strings.Cut(target[len(drive):], ":")
-	return drive + path, key, hasKey
-}
-
-// fromFile returns a property of a file. Without a key it returns the whole file, as connectors do.
-func fromFile(b *Bounds, target string) (string, error) {
-	path, key, hasKey := cutKey(target)
-	content, err := b.text(path)
-	if err != nil || !hasKey {
-		return content, err
-	}
-	all, err := properties.Parse([]byte(content))
-	if err != nil {
-		return "", err
-	}
-	for _, p := range slices.Backward(all) {
-		if p.Name == key {
-			return p.Value, nil
-		}
-	}
-	return "", errors.New("the file has no such property")
-}
-
-func fromDirectory(b *Bounds, target string) (string, error) {
-	path, file, _ := cutKey(target)
-	return b.text(filepath.Join(path, file))
 }

@@ -115,7 +115,7 @@ func (s settings) tokens(login map[string]string, claims map[string]any, b *Boun
 // tokenFile returns a function that reads a token which another program renews.
 func tokenFile(path string, b *Bounds) tokenSource {
 	return func(context.Context) (string, error) {
-		token, err := b.text(path)
+		token, err := b.source().Text(path)
 		return strings.TrimSpace(token), err
 	}
 }
