@@ -56,8 +56,9 @@ func (n *Node) superviseBalancer() {
 	}
 }
 
-// noteImageChange wakes superviseBalancer and the mirrors.
+// noteImageChange applies the log level, and wakes superviseBalancer and the mirrors.
 func (n *Node) noteImageChange() {
+	n.followLogLevel()
 	if n.mirrors != nil {
 		n.mirrors.ImageChanged()
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/format/provider"
 	"github.com/troupe-broker/troupe/internal/format/units"
 )
 
@@ -38,13 +39,14 @@ func CheckFile(path string) ([]Finding, error) {
 	respellListeners(all)
 	findings := make([]Finding, len(all))
 	last := map[string]int{} // the last line of each setting
+	references := newReferences(givenBy(all))
 	for i, a := range all {
 		if before, twice := last[a.name]; twice {
 			findings[before].Status = Ignored
 			findings[before].Note = fmt.Sprintf("line %d sets it again", a.line)
 		}
 		last[a.name] = i
-		findings[i] = a.finding()
+		findings[i] = a.finding(references)
 	}
 	given := map[string]string{}
 	for name, i := range last {
@@ -56,7 +58,7 @@ func CheckFile(path string) ([]Finding, error) {
 }
 
 // finding checks a setting on its own.
-func (a assignment) finding() Finding {
+func (a assignment) finding(r *references) Finding {
 	f := Finding{Line: a.line, Setting: a.name, Status: Used}
 	if a.ofPlugin() {
 		f.Setting = a.shownName()
@@ -64,11 +66,16 @@ func (a assignment) finding() Finding {
 		f.Note = "neither Troupe nor Kafka knows it"
 		return f
 	}
-	e, err := checkValue(a.name, units.Convert(a.name, a.value))
+	var e checkedValue
+	value, err := r.resolve(a.name, a.value)
+	if err == nil {
+		e, err = checkValue(a.name, units.Convert(a.name, value))
+	}
 	switch {
 	case err != nil:
-		f.Note = setting.HideSecrets(err.Error(), a.value)
+		f.Note = setting.HideSecrets(r.hide(err.Error()), a.value)
 		f.Status = Wrong
+	case provider.Declares(a.name):
 	case e.unmet != "":
 		f.Status = Ignored
 		f.Note = e.unmet

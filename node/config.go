@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/format/provider"
 	"github.com/troupe-broker/troupe/internal/format/units"
 )
 
@@ -48,6 +50,12 @@ type Config struct {
 	storeURL string
 	// env is the environment, whose KAFKA_OPTS can name a JAAS file.
 	env []string
+	// references resolves the settings in asWritten.
+	references *references
+	// asWritten has the settings that have references, before those are resolved.
+	asWritten map[string]string
+	// logLevel is the level in force of all loggers that the configuration has returned.
+	logLevel *slog.LevelVar
 	// Notes are for the operator: a sentence for each setting that has no effect.
 	Notes []string
 	// unused has the reason for each valid setting that applies to nothing.
@@ -63,8 +71,15 @@ func NewConfig(given map[string]string) (*Config, error) { return newConfig(give
 
 // newConfig is NewConfig with the environment of the process.
 func newConfig(given map[string]string, env []string) (*Config, error) {
-	c := &Config{env: env, unused: map[string]string{}}
+	c := &Config{env: env, unused: map[string]string{}, references: newReferences(given),
+		asWritten: map[string]string{}, logLevel: new(slog.LevelVar)}
 	err := c.read(given)
+	for i := range c.Notes {
+		c.Notes[i] = c.references.hide(c.Notes[i])
+	}
+	if err != nil && len(c.references.values) > 0 {
+		err = errors.New(c.references.hide(err.Error()))
+	}
 	for _, value := range given {
 		for i := range c.Notes {
 			c.Notes[i] = setting.HideSecrets(c.Notes[i], value)
@@ -94,6 +109,7 @@ func (c *Config) read(given map[string]string) error {
 		return err
 	}
 	l := c.Layers()
+	c.logLevel.Set(logLevelOf(l))
 	c.Rack = l.Text("broker.rack")
 	c.HTTP = l.Text("http.listener")
 	c.Profile = l.Bool("http.profile")
@@ -143,11 +159,19 @@ func (c *Config) setValues(given map[string]string) error {
 	var foreign []string
 	var all []assignment
 	for _, name := range setting.NewValues(given).Names() {
-		all = append(all, assignment{name: name, value: units.Convert(name, given[name])})
+		all = append(all, assignment{name: name, value: given[name]})
 	}
 	respellListeners(all)
 	for _, a := range all {
 		name := a.name
+		if setting.HasReference(name, a.value) {
+			c.asWritten[name] = a.value
+		}
+		value, err := c.references.resolve(name, a.value)
+		if err != nil {
+			return err
+		}
+		a.value = units.Convert(name, value)
 		v, err := checkValue(name, a.value)
 		switch {
 		case given["registry.listener"] != "" && setting.ProtectsConfluentRegistry(name, a.value):
@@ -156,7 +180,7 @@ func (c *Config) setValues(given map[string]string) error {
 			return err
 		case v.unmet != "":
 			c.Notes = append(c.Notes, fmt.Sprintf("%s=%s: %s", name, setting.Shown(name, a.value), v.unmet))
-		case v.foreign:
+		case v.foreign && !provider.Declares(name):
 			foreign = append(foreign, name)
 		}
 		if v.setting != nil && !v.absent {

@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -70,6 +71,26 @@ func TestOAuthClient(t *testing.T) {
 		}
 		cancel()
 		client.Close()
+	}
+}
+
+func TestUnverifiedClaimsOfTokens(t *testing.T) {
+	keys := filepath.Join(t.TempDir(), "keys.json")
+	if err := os.WriteFile(keys, jwks(map[string]*ecdsa.PrivateKey{"a": newKey(t)}), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const allow = "sasl.oauthbearer.allow.unverified."
+	load := func(more ...string) (*Config, error) {
+		return Load(Sources{Set: append(more, "listeners=SASL_PLAINTEXT://127.0.0.1:0",
+			"sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=file://"+keys)})
+	}
+	if _, err := load(allow + "issuer=false"); err == nil || !strings.Contains(err.Error(), "expected.issuer") {
+		t.Errorf("an issuer that must be verified and is not named: %v", err)
+	}
+	c, err := load(allow+"issuer=false", "sasl.oauthbearer.expected.issuer=us",
+		"listener.name.sasl_plaintext."+allow+"audience=true")
+	if err != nil || !strings.Contains(strings.Join(c.Notes, "\n"), "issued for other services can log in") {
+		t.Errorf("any audience gives %v and no warning", err)
 	}
 }
 

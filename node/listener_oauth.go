@@ -48,7 +48,17 @@ func (c *Config) readOAuth(l setting.Layers, one *Listener, module loginModule, 
 		c.note("%s takes tokens of OAUTHBEARER without a signature, so everybody can log in as anybody: set %s", one.Name, as)
 		return unsignedOAuth(o, module)
 	}
-	if audience == "" {
+	anyIssuer, anyIssuerAs := get("sasl.oauthbearer.allow.unverified.issuer")
+	if o.Issuer == "" && strings.EqualFold(anyIssuer, "false") {
+		return m, fmt.Errorf("%s=false: set sasl.oauthbearer.expected.issuer for %s", anyIssuerAs, one.Name)
+	}
+	anyAudience, anyAudienceAs := get("sasl.oauthbearer.allow.unverified.audience")
+	o.AnyAudience = strings.EqualFold(anyAudience, "true")
+	switch {
+	case audience != "":
+	case o.AnyAudience:
+		c.note("%s is true, so tokens that were issued for other services can log in: set %s", anyAudienceAs, audienceAs)
+	default:
 		c.note("%s is not set, so tokens with another audience (aud) than kafka are refused", audienceAs)
 	}
 	if _, err := ssl.Client(module.Options); err != nil {

@@ -48,7 +48,7 @@ func TestRefusalsNameTheLine(t *testing.T) {
 		{"a.properties", "# x\n\\\n\nretention.ms=5", "FILE, line 4: there is no setting retention.ms: is log.retention.ms meant?"},
 		{"a.properties", "log.dirs=/a,\\\r\n/b\r\nlisteners=SSL://:9092", "FILE, line 1: log.dirs=/a,/b: Troupe keeps its data in one directory: name one"},
 		{"a.properties", "node.id=1\nlisteners=SSL://:9092", "FILE, line 2: listeners: SSL encrypts connections and has no certificate: set ssl.keystore.location to a file with the broker's key and certificate (PEM, PKCS12 or JKS)"},
-		{"a.properties", "log.dirs=${file:/etc/x:dir}", "FILE, line 1: log.dirs=${file:/etc/x:dir}: the value comes from a config provider, which Troupe does not have: write the value itself"},
+		{"a.properties", "log.dirs=${file:/etc/x:dir}", "FILE, line 1: log.dirs: ${file:/etc/x:dir}: open /etc/x: no such file or directory"},
 		{"a.properties", "process.roles = controller", "FILE, line 1: process.roles=controller: every node of Troupe is a broker too: start no process for a controller alone, and write broker,controller"},
 		{"a.properties", "a=1\nlog.dirs=/gr\xfcn", "FILE, line 2: it is not UTF-8: save the file as UTF-8"},
 		{"a.properties", "\xff\xfen\x00o\x00", "FILE: it is UTF-16: save it as UTF-8"},

@@ -84,7 +84,7 @@ func NewLogOutput(to io.Writer) *LogOutput {
 func (o *LogOutput) useFormat(c *Config) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.notices = c.logHandler(o.to)
+	o.notices = c.logHandler(slog.LevelError, o.to)
 }
 
 // Write queues a line that is not part of the audit log. It never fails.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,21 +19,18 @@ import (
 
 // Logger returns a logger with the configured format and level. It logs a repeated cause at most
 // once a second.
-func (c *Config) Logger(to io.Writer) *slog.Logger {
-	h := c.logHandler(to)
+func (c *Config) Logger(to io.Writer) *slog.Logger { return c.loggerAt(c.logLevel, to) }
+
+func (c *Config) loggerAt(level slog.Leveler, to io.Writer) *slog.Logger {
+	h := c.logHandler(level, to)
 	held := &repeats{plain: h, open: map[string]*repeat{}, sums: map[string]*slog.Record{}}
 	return slog.New(&repeatLimiter{next: h, repeats: held})
 }
 
-// logHandler returns a handler with the configured format and level.
-func (c *Config) logHandler(to io.Writer) slog.Handler {
-	l := c.Layers()
-	o := &slog.HandlerOptions{}
-	var level slog.Level
-	if level.UnmarshalText([]byte(l.Text("log.level"))) == nil {
-		o.Level = level
-	}
-	if l.Text("log.format") == "json" {
+// logHandler returns a handler with the configured format.
+func (c *Config) logHandler(level slog.Leveler, to io.Writer) slog.Handler {
+	o := &slog.HandlerOptions{Level: level}
+	if c.Layers().Text("log.format") == "json" {
 		return slog.NewJSONHandler(to, o)
 	}
 	return slog.NewTextHandler(to, o)
@@ -45,8 +43,10 @@ func (n *Node) openLog(to io.Writer) {
 		n.output = NewLogOutput(to)
 	}
 	n.output.useFormat(n.config)
-	logger := func(kind logKind) *slog.Logger { return n.config.Logger(logWriter{n.output, kind}) }
-	n.log = logger(generalLog)
+	level := auditLevel{configured: logLevelOf(n.config.Layers()), inForce: n.config.logLevel}
+	n.config.logLevel.Set(level.configured)
+	n.log = n.config.Logger(logWriter{n.output, generalLog})
+	logger := func(kind logKind) *slog.Logger { return n.config.loggerAt(level, logWriter{n.output, kind}) }
 	n.audit = audit.NewSplit(logger(accessLog), logger(changeLog))
 }
 
@@ -67,7 +67,7 @@ func (c *Config) loggedSettings() string {
 		if !known || value == s.Default || name == "log.dirs" || name == "node.id" {
 			continue
 		}
-		all = append(all, name+"="+setting.Shown(name, value))
+		all = append(all, name+"="+setting.Shown(name, cmp.Or(c.asWritten[name], value)))
 	}
 	return strings.Join(all, " ")
 }

@@ -13,7 +13,7 @@ func TestLinesWithoutTheirEqualsSignShowNoSecret(t *testing.T) {
 		if err != nil {
 			shown = err.Error()
 		} else {
-			shown = all[0].finding().Setting
+			shown = all[0].finding(newReferences(nil)).Setting
 		}
 		if strings.Contains(shown, "Sekr3t") || !strings.Contains(shown, "line 1") {
 			t.Errorf("%s is shown as %s", line, shown)

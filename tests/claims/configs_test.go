@@ -221,3 +221,15 @@ func TestListConfigResources(t *testing.T) {
 	q.ResourceTypes = []int8{99}
 	b.checkCode("an unknown type", request[*kmsg.ListConfigResourcesResponse](b, 1, q).ErrorCode, unsupportedVersion)
 }
+
+// TestTheRootLoggerIsTheLogLevel checks how kafka-configs changes a broker's log level.
+func TestTheRootLoggerIsTheLogLevel(t *testing.T) {
+	b := newBroker(t)
+	b.checkCode("the root logger", b.alter(ofLogger, "1", change{set, "root", "ERROR"}), 0)
+	b.checkCode("another logger", b.alter(ofLogger, "1", change{set, "kafka.log", "DEBUG"}), invalidRequest)
+	b.checkCode("an unknown level", b.alter(ofLogger, "1", change{set, "root", "LOUD"}), invalidRequest)
+	root, level := b.configs(ofLogger, "1")["root"], b.configs(ofBroker, "1")["log.level"]
+	if deref(root.Value) != "ERROR" || deref(level.Value) != "error" {
+		t.Errorf("the root logger has %s, and log.level is %s", deref(root.Value), deref(level.Value))
+	}
+}

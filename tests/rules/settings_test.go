@@ -12,7 +12,7 @@ import (
 )
 
 // settingTables matches the files that name settings without using them.
-var settingTables = regexp.MustCompile(`^actors/message/setting/(table_.*|pairs|group)\.go$`)
+var settingTables = regexp.MustCompile(`^actors/message/setting/(table_.*|pairs|group|level)\.go$`)
 
 // product matches the folders of the broker itself.
 var product = regexp.MustCompile(`^(actors|node|persistence|transport)\b`)
@@ -21,6 +21,7 @@ var product = regexp.MustCompile(`^(actors|node|persistence|transport)\b`)
 // as constants, or reads as a client.
 var composedNames = regexp.MustCompile(`^(offsets\.topic|transaction\.state\.log)\.(num\.partitions|replication\.factor|segment\.bytes|min\.isr)$` +
 	`|^(group\.consumer\.(min|max)|consumer)\.(session\.timeout|heartbeat\.interval)\.ms$|^` + regexp.QuoteMeta(setting.CordonedDirs) + `$` +
+	`|^deletion\.protection$|^origin\.topics$|^feature\.level\.hold$` +
 	`|^errors\.deadletterqueue\.|^node\.probation\.|^deleted\.(topic|user)\.|^mirror\.(secret|aws)\.` +
 	`|^(min\.insync|preferred)\.racks$|^rack\.repair\.enable$|^(auto\.)?balance\.|^backup\.last$|^` + regexp.QuoteMeta(setting.RemoteURL) + `$`)
 

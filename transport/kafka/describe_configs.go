@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -51,7 +52,7 @@ func describeResource(r *Request, of message.Resource) ([]setting.Resolved, mess
 	case message.ResourceBroker:
 		return describeBroker(r, of)
 	case message.ResourceBrokerLogger:
-		return nil, validateBrokerName(r, of.Name)
+		return describeLoggers(r, of)
 	case message.ResourceClientMetrics:
 		return effectiveSettings(r, setting.OfMetrics, of), message.Problem{}
 	case message.ResourceGroup:
@@ -104,6 +105,17 @@ func describeBroker(r *Request, of message.Resource) ([]setting.Resolved, messag
 		}
 	}
 	return all, message.Problem{}
+}
+
+// rootLogger is the only logger of a broker.
+var rootLogger = setting.Setting{Name: setting.RootLogger, Scope: setting.OfBroker, Type: setting.String}
+
+func describeLoggers(r *Request, of message.Resource) ([]setting.Resolved, message.Problem) {
+	if p := validateBrokerName(r, of.Name); p.Code != message.OK {
+		return nil, p
+	}
+	level := strings.ToUpper(r.Layers().Text(setting.LogLevel))
+	return []setting.Resolved{{Setting: &rootLogger, Value: &level, Source: setting.FromLogger}}, message.Problem{}
 }
 
 // validateBrokerName refuses every broker but this one: clients ask each broker for its own

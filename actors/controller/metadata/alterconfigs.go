@@ -59,6 +59,9 @@ func affectsElections(r message.MetadataRecord) bool {
 }
 
 func (t *task) alterResource(r *message.AlterResource, replace bool) message.Problem {
+	if r.Kind == message.ResourceBrokerLogger {
+		return alterLogger(t, r, replace)
+	}
 	scope, p := t.scope(r.Resource)
 	if p.Code == message.OK {
 		p = checkOps(r.Ops)
@@ -205,8 +208,6 @@ func (t *task) scope(r message.Resource) (setting.Scope, message.Problem) {
 		return setting.OfGroup, message.Problem{}
 	case message.ResourceClientMetrics:
 		return setting.OfMetrics, message.Problem{}
-	case message.ResourceBrokerLogger:
-		return 0, refuse(message.InvalidRequest, "Log levels of single loggers cannot be set: this broker has one level for all, given when it starts.")
 	}
 	return 0, refuse(message.InvalidRequest, "Unexpected resource type %d.", r.Kind)
 }

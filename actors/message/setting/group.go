@@ -8,6 +8,7 @@ var boundedByBroker = []string{
 	"consumer.heartbeat.interval.ms", "consumer.session.timeout.ms",
 	"share.heartbeat.interval.ms", "share.session.timeout.ms", "share.record.lock.duration.ms", "share.delivery.count.limit", "share.partition.max.record.locks",
 	"streams.heartbeat.interval.ms", "streams.session.timeout.ms", "streams.num.standby.replicas",
+	"streams.num.warmup.replicas", "streams.task.offset.interval.ms",
 }
 
 // CheckGroup refuses a group's overrides that exceed the broker's limits, or whose session timeout

@@ -90,6 +90,21 @@ var levels = map[string]int{
 	headerFormats:    6,
 	priorityOutside:  6,
 	retentionLetters: 6,
+
+	LogLevel: 7,
+
+	"max.decompressed.message.bytes": 7,
+	"remote.copy.lag.bytes":          7,
+	"remote.copy.lag.ms":             7,
+
+	"consumer.assignor.offload.enable":   7,
+	"share.assignor.offload.enable":      7,
+	"streams.acceptable.recovery.lag":    7,
+	"streams.assignor.name":              7,
+	"streams.assignor.offload.enable":    7,
+	"streams.num.warmup.replicas":        7,
+	"streams.rack.aware.assignment.tags": 7,
+	"streams.task.offset.interval.ms":    7,
 }
 
 // Level returns the feature level that a node needs to obey a setting in the metadata.

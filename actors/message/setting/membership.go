@@ -44,3 +44,30 @@ func (l Layers) groupWithin(own map[string]string, name, least, most string) int
 	}
 	return n
 }
+
+// StreamsAssignor is Kafka's name for the way in which tasks of streams groups are assigned.
+const StreamsAssignor = "sticky"
+
+// Warmups has the effective settings for the warm-up tasks of a streams group.
+type Warmups struct {
+	// Replicas is how many there can be at a time.
+	Replicas int
+	// AcceptableLag is the number of changelog records that one may lack when it becomes active.
+	AcceptableLag int64
+	// ReportInterval is how often members report their lag.
+	ReportInterval time.Duration
+}
+
+// StreamsWarmups resolves a streams group's settings. own are the group's overrides.
+func (l Layers) StreamsWarmups(own map[string]string) Warmups {
+	replicas := number(l.value(OfGroup, "streams.num.warmup.replicas", own))
+	interval := l.GroupMillis("streams.task.offset.interval.ms", own)
+	if _, isOwn := own["streams.task.offset.interval.ms"]; isOwn {
+		interval = max(interval, l.Millis("group.streams.min.task.offset.interval.ms"))
+	}
+	return Warmups{
+		Replicas:       int(min(replicas, l.Number("group.streams.max.warmup.replicas"))),
+		AcceptableLag:  number(l.value(OfGroup, "streams.acceptable.recovery.lag", own)),
+		ReportInterval: interval,
+	}
+}

@@ -78,7 +78,12 @@ func misspelledMechanism(own ListenerSetting) bool {
 }
 
 // CheckDynamic refuses a broker's setting in the metadata that would be stored and protect nothing.
+// It also refuses a reference, by which a client could have a broker read any file and show it.
 func CheckDynamic(name, value string) error {
+	if HasReference(name, value) {
+		return kafkaErrorf("Cannot set %s: a config provider can only be used in a node's own configuration: "+
+			"write the value itself", name)
+	}
 	if why, refuse := Unsupported(name, value); refuse {
 		return kafkaErrorf("Cannot set %s: %s", name, why)
 	}

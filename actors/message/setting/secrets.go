@@ -17,6 +17,16 @@ var (
 	secretPart = regexp.MustCompile(`(?is)://([^/\s,]+@)|(?:passw(?:or)?d|secret|[._]key|\buser_[\w.@-]+)\s*=(.+)`)
 )
 
+// configProvider matches a reference to a config provider, "${file:/etc/kafka/secrets:password}".
+var configProvider = regexp.MustCompile(`\$\{[\w-]+:[^}]*\}`)
+
+// HasReference reports whether a broker's setting takes its value from a config provider. In a
+// setting without effect a reference is plain text, so the file that it names need not exist.
+func HasReference(name, value string) bool {
+	s, known := Lookup(OfBroker, name)
+	return known && !s.NoEffect && configProvider.MatchString(value)
+}
+
 // Shown returns a setting's value as messages and the log may have it: without secrets.
 func Shown(name, value string) string {
 	s, known := Lookup(OfBroker, name)

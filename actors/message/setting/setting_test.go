@@ -167,7 +167,7 @@ func TestKafkaOnlySettingsAreNotInTheTable(t *testing.T) {
 //go:embed testdata/kafka-broker-settings.txt
 var kafkaNames string
 
-// The file has every broker setting of Kafka 3.0, 3.5, 3.9 and 4.3. None of them may keep a
+// The file has every broker setting of Kafka 3.0, 3.5, 3.9, 4.3 and 4.4. None of them may keep a
 // server.properties from being read.
 func TestEverySettingOfKafkaIsKnown(t *testing.T) {
 	for _, name := range strings.Fields(kafkaNames) {

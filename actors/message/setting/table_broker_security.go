@@ -18,6 +18,12 @@ var brokerSecurity = []Setting{
 		Doc: "Accepted audiences (aud) of tokens. If it is not set, a token must have the audience kafka, or " +
 			"none."},
 	{Name: "sasl.oauthbearer.expected.issuer", Type: String, Null: true, Doc: "Issuer (iss) that a token must have."},
+	{Name: "sasl.oauthbearer.allow.unverified.audience", Type: Boolean, Default: "false",
+		Doc: "Whether tokens may have any audience while sasl.oauthbearer.expected.audience is not set. Tokens " +
+			"that were issued for other services can then log in."},
+	{Name: "sasl.oauthbearer.allow.unverified.issuer", Type: Boolean, Default: "true",
+		Doc: "Whether signed tokens may have any issuer while sasl.oauthbearer.expected.issuer is not set. With " +
+			"false, which is Kafka's default, the broker does not start without that setting."},
 	{Name: "sasl.oauthbearer.clock.skew.seconds", Type: Int, Default: "30", Min: 0, MinSet: true,
 		Doc: "Time by which the clocks of broker and issuer may differ."},
 	{Name: "sasl.scram.allowed.users", Type: List, Default: "", TroupeOnly: true,

@@ -19,7 +19,9 @@ func KafkaOnly(name string) bool {
 	return false
 }
 
-var kafkaOnlyPrefixes = []string{"confluent.", "kafka.metrics.", "listener.name.", "metrics.", "password.encoder.", "principal.", "remote.log.", "rsm.config.", "rlmm.config.", "sasl.", "security.", "ssl.", "zookeeper."}
+var kafkaOnlyPrefixes = []string{"config.providers.", "confluent.", "kafka.metrics.", "listener.name.", "metrics.",
+	"password.encoder.", "principal.", "remote.log.", "rsm.config.", "rlmm.config.", "sasl.", "security.",
+	"ssl.", "zookeeper."}
 
 // kafkaOnly is in ascending order.
 var kafkaOnly = []string{
@@ -49,6 +51,7 @@ var kafkaOnly = []string{
 	"delete.records.purgatory.purge.interval.requests",
 	"eligible.leader.replicas.enable",
 	"fetch.purgatory.purge.interval.requests",
+	"group.consumer.assignor.offload.enable",
 	"group.consumer.max.assignment.interval.ms",
 	"group.consumer.min.assignment.interval.ms",
 	"group.coordinator.append.linger.ms",
@@ -56,15 +59,21 @@ var kafkaOnly = []string{
 	"group.coordinator.cached.buffer.max.bytes",
 	"group.coordinator.new.enable",
 	"group.coordinator.threads",
+	"group.share.assignor.offload.enable",
 	"group.share.assignors",
+	"group.share.dlq.manager.class.name",
 	"group.share.enable",
 	"group.share.initialize.retry.interval.ms",
 	"group.share.max.assignment.interval.ms",
 	"group.share.max.groups",
 	"group.share.min.assignment.interval.ms",
 	"group.share.persister.class.name",
+	"group.streams.assignor.offload.enable",
+	"group.streams.assignors",
 	"group.streams.max.assignment.interval.ms",
 	"group.streams.min.assignment.interval.ms",
+	"group.streams.rack.aware.assignment.tags",
+	"group.streams.topology.description.plugin.class",
 	"inter.broker.protocol.version",
 	"internal.metadata.delete.delay.millis",
 	"internal.metadata.log.segment.bytes",
@@ -73,6 +82,9 @@ var kafkaOnly = []string{
 	"log.message.downconversion.enable",
 	"log.message.format.version",
 	"log.message.timestamp.difference.max.ms",
+	"log.remote.copy.lag.bytes",
+	"log.remote.copy.lag.ms",
+	"max.decompressed.message.bytes",
 	"metadata.log.segment.min.bytes",
 	"metadata.log.segment.ms",
 	"metadata.max.idle.interval.ms",
@@ -80,6 +92,7 @@ var kafkaOnly = []string{
 	"offsets.load.buffer.size",
 	"offsets.topic.compression.codec",
 	"producer.purgatory.purge.interval.requests",
+	"remote.list.offsets.request.timeout.ms",
 	"replication.quota.window.num",
 	"replication.quota.window.size.seconds",
 	"reserved.broker.max.id",

@@ -120,8 +120,10 @@ var brokerOwn = []Setting{
 		Doc: "URL to which OpenTelemetry traces are sent over OTLP/HTTP, for example http://localhost:4318. Empty records no traces."},
 	{Name: "otel.sample.ratio", Type: Double, Default: "0.01", Min: 0, MinSet: true, Max: 1, MaxSet: true, TroupeOnly: true,
 		Doc: "Share of requests that are traced. A request whose client already started a trace continues it."},
-	{Name: "log.level", Type: String, Default: "info", Valid: []string{"debug", "info", "warn", "error"}, TroupeOnly: true,
-		Doc: "Minimum severity of the lines in the broker's own log."},
+	{Name: LogLevel, Type: String, Default: "info", Valid: []string{"debug", "info", "warn", "error"},
+		Dynamic: ClusterWide, TroupeOnly: true,
+		Doc: "Minimum severity of the lines in the broker's own log. A change while it runs never hides lines " +
+			"of the audit log."},
 	{Name: "log.format", Type: String, Default: "text", Valid: []string{"text", "json"}, TroupeOnly: true,
 		Doc: "Format of the broker's own log."},
 	{Name: "files.open.max", Type: Int, Default: "0", Min: 0, MinSet: true, TroupeOnly: true,

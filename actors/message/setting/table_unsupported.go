@@ -1,7 +1,6 @@
 package setting
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -11,9 +10,6 @@ import (
 // the broker does not start; otherwise it logs a warning.
 func Unsupported(name, value string) (why string, refuse bool) {
 	value = strings.TrimSpace(value)
-	if s, ok := Lookup(OfBroker, name); ok && !s.NoEffect && configProvider.MatchString(value) {
-		return "the value comes from a config provider, which Troupe does not have: write the value itself", true
-	}
 	if u, ok := unsupportedRule(ParseListenerSetting(name).Base); ok && u.harms(value) {
 		return u.why, u.refuse
 	}
@@ -28,9 +24,6 @@ func unsupportedRule(name string) (unsupportedSetting, bool) {
 	}
 	return unsupported[i], true
 }
-
-// configProvider matches a reference to a config provider, "${file:/etc/kafka/secrets:password}".
-var configProvider = regexp.MustCompile(`\$\{[\w-]+:[^}]*\}`)
 
 type unsupportedSetting struct {
 	name   string
@@ -62,6 +55,8 @@ var unsupported = []unsupportedSetting{
 	{"process.roles", isControllerOnly, true, "every node of Troupe is a broker too: start no process for a controller alone, and write broker,controller"},
 	{"remote.log.storage.system.enable", isTrue, false, "tiered storage needs no plug-in here: remote.storage.url switches it on"},
 	{"zookeeper.connect", isSet, false, "there is no ZooKeeper here, through which brokers would find each other: see cluster.listen for a cluster of several nodes"},
+	{"max.decompressed.message.bytes", isSet, false,
+		"the size of a single record is not limited: a batch may have 1 GiB after decompression"},
 	{"transaction.two.phase.commit.enable", isTrue, false, "there is no two-phase commit: every transaction ends at its timeout"},
 }
 

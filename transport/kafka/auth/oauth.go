@@ -24,6 +24,8 @@ type OAuth struct {
 	// Audience lists the audiences of which a token must have one. If it is empty, a signed token
 	// must have defaultAudience or none: otherwise it is for somebody else (RFC 7519, 4.1.3).
 	Audience []string
+	// AnyAudience accepts every audience if Audience is empty.
+	AnyAudience bool
 	// Issuer is what a token must have, if it is not empty.
 	Issuer string
 	// ClockSkew is by how much clocks may differ.
@@ -198,7 +200,8 @@ const defaultAudience = "kafka"
 func (o *OAuth) checkAudience(claim any) error {
 	audiences := claimStrings(claim, false)
 	expected := slices.ContainsFunc(o.Audience, func(s string) bool { return slices.Contains(audiences, s) })
-	if expected || len(o.Audience) == 0 && (claim == nil || o.Keys == nil || slices.Contains(audiences, defaultAudience)) {
+	byDefault := o.AnyAudience || claim == nil || o.Keys == nil || slices.Contains(audiences, defaultAudience)
+	if expected || (len(o.Audience) == 0 && byDefault) {
 		return nil
 	}
 	return fmt.Errorf("the token's audience (aud) is %s, which is not in sasl.oauthbearer.expected.audience",

@@ -123,6 +123,18 @@ func TestAudienceMustBeExpected(t *testing.T) {
 	}
 }
 
+func TestAnyAudienceYieldsToAnExpectedOne(t *testing.T) {
+	s := newSigner(t, "a")
+	for _, expected := range [][]string{nil, {"broker"}} {
+		rules := OAuth{Keys: s.keys, SubClaim: "sub", Audience: expected, AnyAudience: true}
+		a := login(t, &Settings{Mechanisms: []Mechanism{OAuthBearer(rules)}}, "OAUTHBEARER")
+		a.Step(environment(), bearer(s.token(map[string]any{"sub": "alice", "aud": "payroll", "exp": noon.Unix() + 60})))
+		if a.Authenticated() != (expected == nil) {
+			t.Errorf("with the expected audience %q, authenticated is %v", expected, a.Authenticated())
+		}
+	}
+}
+
 // TestUnsecuredTokens checks Kafka's default, which takes tokens that anybody can make.
 func TestUnsecuredTokens(t *testing.T) {
 	s := &Settings{Mechanisms: []Mechanism{OAuthBearer(OAuth{SubClaim: "sub"})}}
