@@ -22,9 +22,24 @@ type StreamsGroupHeartbeatResponse struct {
 }
 
 // DescribeStreamsGroups asks for full descriptions of streams groups.
-type DescribeStreamsGroups struct{ Groups []string }
+type DescribeStreamsGroups struct {
+	Groups []string
+	// WithNodes asks for the descriptions of their topologies too.
+	WithNodes bool
+}
 
 // StreamsGroupsDescribed answers DescribeStreamsGroups, in the order of the request.
 type StreamsGroupsDescribed struct {
 	Groups []kmsg.StreamsGroupDescribeResponseGroup
 }
+
+// SetTopologyDescription has the nodes of a streams group's topology, from a member (KIP-1331).
+type SetTopologyDescription struct {
+	Group, Member string
+	TopologyEpoch int32
+	// Encoded is a StreamsGroupTopologyDescriptionUpdate request that has only the description.
+	Encoded []byte
+}
+
+// TopologyDescriptionSet answers SetTopologyDescription.
+type TopologyDescriptionSet struct{ Problem }

@@ -78,6 +78,15 @@ func (f *fixture) streamsSamples() map[kmsg.Key]sample {
 		kmsg.StreamsGroupHeartbeat: {
 			good: func(int16) kmsg.Request { return join(f.topic) },
 			bad:  func(int16) kmsg.Request { return join("__consumer_offsets") }},
+		kmsg.StreamsGroupTopologyDescriptionUpdate: {
+			good: func(int16) kmsg.Request {
+				q := join(f.topic)
+				f.b.checkCode("a heartbeat", request[*kmsg.StreamsGroupHeartbeatResponse](f.b, 1, q).ErrorCode, 0)
+				return &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: q.Group, MemberID: q.MemberID}
+			},
+			bad: func(int16) kmsg.Request {
+				return &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: f.groupWithOffset(), MemberID: "member"}
+			}},
 		kmsg.StreamsGroupDescribe: {
 			good: func(v int16) kmsg.Request {
 				q := join(f.topic)

@@ -70,10 +70,17 @@ func errorsOf(b *broker, version int16, q kmsg.Request) []int16 {
 // TestVersionRanges checks that each advertised API has the highest version of Kafka 4.3, because
 // kafka-python derives the broker's release from the ranges (L14). InitProducerId's v6 is unstable
 // and does not count. APIs that are not served are not advertised.
+//
+// The APIs of streams groups, which kafka-python does not know, have the versions of Kafka 4.4.
 func TestVersionRanges(t *testing.T) {
 	release := kversion.V4_3_0()
+	ofStreams := map[kmsg.Key]int16{kmsg.StreamsGroupHeartbeat: 1, kmsg.StreamsGroupDescribe: 1,
+		kmsg.StreamsGroupTopologyDescriptionUpdate: 0}
 	for key, k := range advertised(newBroker(t)) {
 		max, ok := release.LookupMaxKeyVersion(key)
+		if newer, isNewer := ofStreams[kmsg.Key(key)]; isNewer {
+			max, ok = newer, true
+		}
 		if !ok || max != k.MaxVersion {
 			t.Errorf("%s is advertised up to v%d, but Kafka 4.3 has v%d (known: %v)", kmsg.NameForKey(key), k.MaxVersion, max, ok)
 		}

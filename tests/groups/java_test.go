@@ -75,7 +75,54 @@ func TestJavaStreamsCountsExactly(t *testing.T) {
 	}
 }
 
-func newCounting(t *testing.T) *counting {
+// TestJavaStreamsWarmUpAndRestart runs two static members of Kafka Streams. The second one warms up
+// its tasks before it gets them, and then restarts without a rebalance.
+func TestJavaStreamsWarmUpAndRestart(t *testing.T) {
+	long.Skip(t)
+	t.Parallel()
+	// Tasks move within the test's time only if a member reports that it has caught up.
+	r := newCounting(t, "--set", "group.streams.num.warmup.replicas=1",
+		"--set", "group.streams.acceptable.recovery.lag=500",
+		"--set", "group.streams.task.offset.interval.ms=600000", "--set", "group.streams.session.timeout.ms=60000",
+		"--set", "group.streams.num.standby.replicas=0")
+	first := r.start(1, "group.instance.id=first")
+	r.awaitMembers(1)
+	r.awaitProgress("with one instance")
+
+	static := []string{"group.instance.id=second", "state.dir=" + t.TempDir()}
+	second, warmups := r.start(2, static...), 0
+	var before kmsg.StreamsGroupDescribeResponseGroup
+	wait.Until(t, patience, "each member has four tasks", func() bool {
+		r.feed()
+		before = r.describe()
+		for _, m := range before.Members {
+			warmups = max(warmups, countTasks(m.TargetAssignment.WarmupTasks))
+		}
+		return before.State == "Stable" && countTasks(before.Members[0].Assignment.ActiveTasks) == 4
+	})
+	if warmups != 1 {
+		t.Errorf("the member had %d warm-up tasks at a time, want 1", warmups)
+	}
+	r.awaitProgress("with two instances")
+	if out := r.tool("--describe", "--group", application, "--topology"); !strings.Contains(out, "topic: counts") {
+		t.Errorf("kafka-streams-groups shows no sink:\n%s", out)
+	}
+
+	second.stop()
+	second = r.start(2, static...)
+	r.awaitProgress("after the restart")
+	if after := r.awaitMembers(2); after.Epoch != before.Epoch {
+		t.Errorf("the restart has raised the group's epoch from %d to %d", before.Epoch, after.Epoch)
+	}
+	wait.Until(t, patience, "all results", func() bool { return len(r.results()) >= len(r.want) })
+	first.stop()
+	second.stop()
+	if difference := broker.Difference(r.results(), r.want); difference != "" {
+		t.Errorf("the output %s", difference)
+	}
+}
+
+func newCounting(t *testing.T, flags ...string) *counting {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	t.Cleanup(cancel)
 	r := &counting{t: t, ctx: ctx, tools: broker.KafkaTools(t), classes: t.TempDir(), totals: map[string]int{}}
@@ -86,9 +133,11 @@ func newCounting(t *testing.T) *counting {
 	if out, err := compile.CombinedOutput(); err != nil {
 		t.Fatalf("javac: %v\n%s", err, out)
 	}
-	r.broker = broker.New(t, t.TempDir(), "--set", "group.streams.session.timeout.ms=8000", "--set", "group.streams.heartbeat.interval.ms=500",
+	flags = append([]string{"--set", "group.streams.session.timeout.ms=8000",
+		"--set", "group.streams.heartbeat.interval.ms=500",
 		"--set", "group.streams.initial.rebalance.delay.ms=500", "--set", "group.streams.num.standby.replicas=1",
-		"--set", "transaction.abort.timed.out.transaction.cleanup.interval.ms=500")
+		"--set", "transaction.abort.timed.out.transaction.cleanup.interval.ms=500"}, flags...)
+	r.broker = broker.New(t, t.TempDir(), flags...)
 	r.broker.Start()
 	r.broker.CreateTopic(t, "words", 4, nil)
 	r.broker.CreateTopic(t, "counts", 1, nil)
@@ -112,12 +161,13 @@ type instance struct {
 	input io.Closer
 }
 
-func (r *counting) start(number int) *instance {
+func (r *counting) start(number int, settings ...string) *instance {
 	t, folder := r.t, r.t.TempDir()
 	cmd := exec.CommandContext(r.ctx, "java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx256m", "-Djava.io.tmpdir="+folder,
 		"-cp", r.classes+string(os.PathListSeparator)+r.classPath(), "CountWords",
 		"application.id="+application, "bootstrap.servers="+r.broker.Addr, "state.dir="+folder,
 		fmt.Sprintf("application.server=127.0.0.1:%d", number)) // only a name: nobody connects to it
+	cmd.Args = append(cmd.Args, settings...)
 	var output strings.Builder
 	cmd.Stdout = &output
 	cmd.Stderr = &output
@@ -169,14 +219,20 @@ func (r *counting) feed() {
 func (r *counting) awaitMembers(n int) (d kmsg.StreamsGroupDescribeResponseGroup) {
 	wait.Until(r.t, patience, fmt.Sprint("a stable group of ", n), func() bool {
 		r.feed()
-		resp, err := (&kmsg.StreamsGroupDescribeRequest{Groups: []string{application}}).RequestWith(r.ctx, r.client.SeedBrokers()[0])
-		if err != nil || len(resp.Groups) != 1 {
-			return false
-		}
-		d = resp.Groups[0]
+		d = r.describe()
 		return d.State == "Stable" && len(d.Members) == n
 	})
 	return d
+}
+
+// describe returns an empty description if the broker gives none.
+func (r *counting) describe() (d kmsg.StreamsGroupDescribeResponseGroup) {
+	q := &kmsg.StreamsGroupDescribeRequest{Groups: []string{application}}
+	resp, err := q.RequestWith(r.ctx, r.client.SeedBrokers()[0])
+	if err != nil || len(resp.Groups) != 1 {
+		return d
+	}
+	return resp.Groups[0]
 }
 
 // awaitProgress feeds words until the offsets of both subtopologies are beyond the words so far.

@@ -46,6 +46,9 @@ var queueCases = []testCase{
 			Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{one}}}
 	}, []right{onGroup(read), onTopic(see), onMissing(see)}},
 	{"", 0, func(n names) kmsg.Request { return &kmsg.StreamsGroupDescribeRequest{Groups: []string{n.group}} }, []right{onGroup(see)}},
+	{"", 0, func(n names) kmsg.Request {
+		return &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: n.group, MemberID: memberID}
+	}, []right{onGroup(read)}},
 }
 
 // memberID is a UUID, which Kafka requires in a share session.

@@ -43,8 +43,9 @@ func expectLogged(t *testing.T, h *harness, texts ...string) {
 func TestChangesAreLoggedWithoutTheirClient(t *testing.T) {
 	administers := regexp.MustCompile(`Create|Delete|Alter|Elect|Update|Unregister|WriteTxnMarkers`)
 	// A replica has no other directory to move to, and tokens need a secret. The offsets of share
-	// groups have TestShareOffsetsAreChangedInSteps.
-	skipped := []kmsg.Key{kmsg.AlterReplicaLogDirs, kmsg.CreateDelegationToken, kmsg.AlterShareGroupOffsets, kmsg.DeleteShareGroupOffsets}
+	// groups have TestShareOffsetsAreChangedInSteps. A topology's description is a member's report.
+	skipped := []kmsg.Key{kmsg.AlterReplicaLogDirs, kmsg.CreateDelegationToken, kmsg.AlterShareGroupOffsets,
+		kmsg.DeleteShareGroupOffsets, kmsg.StreamsGroupTopologyDescriptionUpdate}
 	partitions := []kmsg.OffsetDeleteRequestTopicPartition{{}}
 	requests := []kmsg.Request{
 		&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "new"}}},

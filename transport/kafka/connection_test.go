@@ -219,8 +219,7 @@ func TestAClosedConnectionReleasesEverything(t *testing.T) {
 	}
 }
 
-// TestServedVersionsAreInTheCodec checks that kmsg can encode every version that is served. The
-// highest versions must be those of one release of Kafka (L14), which is 4.3.
+// TestServedVersionsAreInTheCodec checks that kmsg can encode every version that is served.
 func TestServedVersionsAreInTheCodec(t *testing.T) {
 	for row := range servedVersions().all {
 		q := kmsg.RequestForKey(row.key)

@@ -13,7 +13,7 @@ import (
 //
 //	1 2 4 8 16   a field of so many bytes          s  string      b  bytes (both nullable)
 //	(...)        an array of structs               [x]  an array of a simple field
-//	?(...)       a struct that may be null, marked by a byte
+//	?(...)       a struct that may be null, marked by a byte       {...}  a single struct
 //	...@3+  ...@3-5  ...@-2   in these versions only
 //
 // Tagged fields (KIP-482) are at the end of every struct of a flexible version. A schema does not
@@ -21,7 +21,7 @@ import (
 type schema []field
 
 type field struct {
-	kind     byte // 'f' fixed, 's', 'b', '(' structs, '[' simple array, '?' nullable struct
+	kind     byte // 'f' fixed, 's', 'b', '(' structs, '[' simple array, '?' or '{' one struct
 	width    int
 	min, max int16
 	inner    schema
@@ -67,6 +67,9 @@ func (p *schemaParser) field() field {
 	case '(':
 		f.inner = p.fields(')')
 		p.expect(')')
+	case '{':
+		f.inner = p.fields('}')
+		p.expect('}')
 	case '[':
 		f.inner = p.fields(']')
 		p.expect(']')
@@ -154,6 +157,8 @@ func (w *walker) field(f *field) bool {
 		return w.text(2)
 	case 'b':
 		return w.text(4)
+	case '{':
+		return w.object(f.inner)
 	case '?':
 		if len(w.rest) == 0 {
 			return false

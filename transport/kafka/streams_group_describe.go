@@ -10,8 +10,10 @@ import (
 )
 
 // streamsGroupDescribeAPI serves StreamsGroupDescribe, which describes streams groups with their
-// topologies, their members, and their current and target tasks (KIP-1071).
-var streamsGroupDescribeAPI = api{key: 89, min: 0, max: 0, handle: decoded(onStreamsGroupDescribe), schema: "[s] 1"}
+// topologies, their members, and their current and target tasks (KIP-1071). v1 can have the nodes
+// of the topologies (KIP-1331).
+var streamsGroupDescribeAPI = api{key: 89, min: 0, max: 1, handle: decoded(onStreamsGroupDescribe),
+	schema: "[s] 1 1@1+"}
 
 func onStreamsGroupDescribe(c stage.Context, r *Request, q *kmsg.StreamsGroupDescribeRequest) {
 	resp := kmsg.NewPtrStreamsGroupDescribeResponse()
@@ -21,9 +23,11 @@ func onStreamsGroupDescribe(c stage.Context, r *Request, q *kmsg.StreamsGroupDes
 		find = func(string) (message.Address, message.Code) { return message.Address{}, off.Code }
 	}
 	groupFanOut[message.StreamsGroupsDescribed]{
-		groups:  q.Groups,
-		find:    find,
-		request: func(groups []string) any { return &message.DescribeStreamsGroups{Groups: groups} },
+		groups: q.Groups,
+		find:   find,
+		request: func(groups []string) any {
+			return &message.DescribeStreamsGroups{Groups: groups, WithNodes: q.IncludeTopologyDescription}
+		},
 		timeout: coordinatorTimeout,
 		count:   func(d *message.StreamsGroupsDescribed) int { return len(d.Groups) },
 		set: func(place int, d *message.StreamsGroupsDescribed, i int) {
@@ -50,7 +54,7 @@ func describedStreamsGroup(r *Request, q *kmsg.StreamsGroupDescribeRequest, d km
 	if d.ErrorCode != 0 {
 		return d
 	}
-	var topics []string
+	topics := appendDescribedTopics(nil, d.TopologyDescription)
 	for _, s := range d.Topology.Subtopologies {
 		topics = appendTopologyTopics(topics, slices.Concat(s.SourceTopics, s.RepartitionSinkTopics), s.RepartitionSourceTopics, s.StateChangelogTopics)
 	}

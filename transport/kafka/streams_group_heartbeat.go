@@ -14,11 +14,13 @@ import (
 
 // streamsGroupHeartbeatAPI serves StreamsGroupHeartbeat, by which a thread of Kafka Streams joins
 // and stays in its group, reports its topology and its tasks, and receives tasks (KIP-1071, S143).
-var streamsGroupHeartbeatAPI = api{key: 88, min: 0, max: 0, handle: decoded(onStreamsGroupHeartbeat),
+// The response of v1 has the lag at which a warm-up task has caught up.
+var streamsGroupHeartbeatAPI = api{key: 88, min: 0, max: 1, handle: decoded(onStreamsGroupHeartbeat),
 	schema: "s s 4 4 s s 4 ?(4 (s [s] [s] (s 4 2 (s s)) [s] (s 4 2 (s s)) ([2] [2] [2]))) (s [4]) (s [4]) (s [4]) s ?(s 2) (s s) (s 4 8) (s 4 8) 1"}
 
 const (
-	// streamsTextBytesMax is the length of the longest member id, process id and host of an endpoint.
+	// streamsTextBytesMax is the length of the longest member id, instance id, process id and host of
+	// an endpoint.
 	streamsTextBytesMax = 255
 	// internalTopicsTimeout is how long a heartbeat waits for the creation of internal topics.
 	internalTopicsTimeout = 3 * time.Second
@@ -100,14 +102,16 @@ func appendTopologyTopics(to, names []string, repartitions, changelogs []kmsg.To
 }
 
 // invalidStreamsHeartbeat returns what is wrong with a heartbeat in Kafka's words; empty if nothing
-// is. The offsets of tasks are ignored: they serve warm-up tasks.
+// is.
 func invalidStreamsHeartbeat(q *kmsg.StreamsGroupHeartbeatRequest) string {
 	joins := q.MemberEpoch == message.JoinMemberEpoch
 	switch {
-	case q.InstanceID != nil:
-		return "Static membership is not yet supported."
-	case len(q.WarmupTasks) > 0:
-		return "WarmupTasks are not supported yet."
+	case q.InstanceID != nil && *q.InstanceID == "":
+		return "InstanceId can't be empty."
+	case len(stringOrEmpty(q.InstanceID)) > streamsTextBytesMax:
+		return fmt.Sprintf("InstanceId has at most %d bytes.", streamsTextBytesMax)
+	case q.InstanceID == nil && q.MemberEpoch == message.StaticLeaveMemberEpoch:
+		return "InstanceId can't be null."
 	case q.MemberID == "":
 		return "MemberId can't be empty."
 	case q.Group == "":
@@ -118,11 +122,11 @@ func invalidStreamsHeartbeat(q *kmsg.StreamsGroupHeartbeatRequest) string {
 		return fmt.Sprintf("MemberId, ProcessId and the host of UserEndpoint have at most %d bytes.", streamsTextBytesMax)
 	case joins && q.RebalanceTimeoutMillis < 0:
 		return "RebalanceTimeoutMs must be provided in first request."
-	case joins && (q.ActiveTasks == nil || len(q.ActiveTasks)+len(q.StandbyTasks) > 0):
-		return "ActiveTasks and StandbyTasks must be empty when (re-)joining."
+	case joins && (q.ActiveTasks == nil || len(q.ActiveTasks)+len(q.StandbyTasks)+len(q.WarmupTasks) > 0):
+		return "ActiveTasks, StandbyTasks and WarmupTasks must be empty when (re-)joining."
 	case joins && q.Topology == nil:
 		return "Topology must be non-null when (re-)joining."
-	case q.MemberEpoch < message.LeaveMemberEpoch:
+	case q.MemberEpoch < message.StaticLeaveMemberEpoch:
 		return "MemberEpoch is invalid."
 	case (q.ActiveTasks == nil) != (q.StandbyTasks == nil), (q.ActiveTasks == nil) != (q.WarmupTasks == nil):
 		return "If one task-type is non-null, all must be non-null."

@@ -94,6 +94,7 @@ func servedAPIs() []api {
 		shareAcknowledgeAPI,
 		streamsGroupHeartbeatAPI,
 		streamsGroupDescribeAPI,
+		topologyDescriptionAPI,
 		describeShareGroupOffsetsAPI,
 		alterShareGroupOffsetsAPI,
 		deleteShareGroupOffsetsAPI,

@@ -51,6 +51,8 @@ func (g *Groups) decideDelegated(now time.Time, ask any) any {
 		return listShareGroups(g.sorted())
 	case *message.StreamsGroupHeartbeat:
 		return g.streamsHeartbeat(now, m)
+	case *message.SetTopologyDescription:
+		return &message.TopologyDescriptionSet{Problem: setTopologyDescription(g.delegateEnv(now), g.byName[m.Group], m)}
 	case *message.DescribeStreamsGroups:
 		return describeStreamsGroups(g.byName, m)
 	}

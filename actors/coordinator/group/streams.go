@@ -47,11 +47,22 @@ func (g *Groups) streamsHeartbeat(now time.Time, m *message.StreamsGroupHeartbea
 	return answer
 }
 
+func setTopologyDescription(e membership.Env, o *Group, m *message.SetTopologyDescription) message.Problem {
+	if s := o.streamsGroup(); s != nil {
+		return s.SetDescription(e, m)
+	}
+	return notOfType(o, m.Group, streamsgroup.Type)
+}
+
 func describeStreamsGroups(byName map[string]*Group, m *message.DescribeStreamsGroups) *message.StreamsGroupsDescribed {
 	answer := &message.StreamsGroupsDescribed{}
 	for _, name := range m.Groups {
 		if s := byName[name].streamsGroup(); s != nil {
-			answer.Groups = append(answer.Groups, s.Describe())
+			d := s.Describe()
+			if m.WithNodes {
+				d.TopologyDescription, d.TopologyDescriptionStatus = s.Description()
+			}
+			answer.Groups = append(answer.Groups, d)
 			continue
 		}
 		d, p := kmsg.NewStreamsGroupDescribeResponseGroup(), notOfType(byName[name], name, streamsgroup.Type)

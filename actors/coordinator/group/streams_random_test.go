@@ -17,10 +17,12 @@ import (
 // streamThread behaves like a thread of Kafka Streams.
 type streamThread struct {
 	id, process string
+	// instance is empty unless it is a static member.
+	instance string
 	// epoch is 0 until it has joined.
 	epoch int32
-	// active and standby are the tasks that it runs.
-	active, standby []kmsg.TaskIDs
+	// active, standby and warmup are the tasks that it runs.
+	active, standby, warmup []kmsg.TaskIDs
 	// next has the tasks that it has received and does not run yet; nil if there are none.
 	next *streamsResponse
 	// reports is set if its next heartbeat has its tasks.
@@ -31,6 +33,7 @@ func (c *streamThread) startTasks() {
 	if c.next != nil {
 		c.active = c.next.ActiveTasks
 		c.standby = c.next.StandbyTasks
+		c.warmup = c.next.WarmupTasks
 		c.next = nil
 		c.reports = true
 	}
@@ -43,15 +46,20 @@ type streamsTrial struct {
 	threads              []*streamThread
 	partitions, standbys int
 	started              int
+	hasStatic            bool
 }
 
 // TestStreamsGroupsKeepTheirInvariants runs threads through lost responses, crashes, pauses, new
-// partitions, and failovers with compacted or partly written logs.
+// partitions, and failovers with compacted or partly written logs. Some seeds have warm-up tasks,
+// and some have static members that restart.
 func TestStreamsGroupsKeepTheirInvariants(t *testing.T) {
 	for seed := range long.Rounds[uint64](t, 200, 20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			delay := fmt.Sprint(seed % 2 * 3000)
-			r := &streamsTrial{world: newWorld(t, map[string]string{"group.streams.initial.rebalance.delay.ms": delay}), chance: rand.New(rand.NewPCG(seed, 1))}
+			w := newWorld(t, map[string]string{"group.streams.initial.rebalance.delay.ms": delay,
+				"group.streams.num.warmup.replicas": fmt.Sprint(seed % 3)})
+			w.setLevel(message.Level7)
+			r := &streamsTrial{world: w, chance: rand.New(rand.NewPCG(seed, 1)), hasStatic: seed%4 >= 2}
 			r.partitions = 1 + r.chance.IntN(6)
 			r.setStreamsTopics(int32(r.partitions))
 			r.startThread()
@@ -67,6 +75,21 @@ func TestStreamsGroupsKeepTheirInvariants(t *testing.T) {
 func (r *streamsTrial) startThread() {
 	r.started++
 	r.threads = append(r.threads, &streamThread{id: fmt.Sprint("m", r.started), process: fmt.Sprint("p", r.chance.IntN(4))})
+	if r.hasStatic && r.chance.IntN(3) > 0 {
+		r.threads[len(r.threads)-1].instance = fmt.Sprint("i", r.started)
+	}
+}
+
+// restart closes a static member, and starts its successor, sometimes without its state.
+func (r *streamsTrial) restart(c *streamThread) {
+	if resp := r.streamsBeat(staticLeave(c.id, c.instance)); codeOfBeat(resp) != message.OK {
+		return // it has not joined yet
+	}
+	r.started++
+	*c = streamThread{id: fmt.Sprint("m", r.started), process: c.process, instance: c.instance}
+	if r.chance.IntN(3) == 0 {
+		c.process = fmt.Sprint("p", r.chance.IntN(4))
+	}
 }
 
 func (r *streamsTrial) step() {
@@ -101,7 +124,9 @@ func (r *streamsTrial) step() {
 		r.apply(&message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceGroup, Name: "g"}, Key: "streams.num.standby.replicas",
 			Value: new(fmt.Sprint(r.standbys))})
 	case n == 92: // it has exceeded max.poll.interval.ms
-		*c = streamThread{id: c.id, process: c.process}
+		*c = streamThread{id: c.id, process: c.process, instance: c.instance}
+	case n < 96 && c.instance != "":
+		r.restart(c)
 	default:
 		r.pass(time.Duration(r.chance.IntN(12)) * time.Second)
 	}
@@ -116,13 +141,24 @@ func (r *streamsTrial) heartbeat(c *streamThread, isLost bool) {
 		c.startTasks()
 		q.ActiveTasks = append([]kmsg.TaskIDs{}, c.active...)
 		q.StandbyTasks = c.standby
+		q.WarmupTasks = c.warmup
+	}
+	q.Version = 1
+	if c.instance != "" {
+		q.InstanceID = &c.instance
+	}
+	for _, ids := range c.warmup {
+		for _, p := range ids.Partitions {
+			end := kmsg.TaskOffset{SubtopologyID: ids.SubtopologyID, Partition: p, Offset: r.chance.Int64N(15_000)}
+			q.TaskEndOffsets = append(q.TaskEndOffsets, end)
+		}
 	}
 	resp := r.streamsBeat(q)
 	c.reports = isLost
 	switch code := message.Code(resp.ErrorCode); {
 	case isLost:
 	case code == message.UnknownMemberID, code == message.GroupIDNotFound:
-		*c = streamThread{id: c.id, process: c.process}
+		*c = streamThread{id: c.id, process: c.process, instance: c.instance}
 	case code != message.OK:
 		r.t.Fatalf("%s is refused: %s", c.id, *resp.ErrorMessage)
 	default:
@@ -158,15 +194,19 @@ func (r *streamsTrial) checkExclusion() {
 		for _, name := range taskNames(c.active) {
 			take(name, c.id)
 		}
-		for _, name := range taskNames(slices.Concat(c.active, c.standby)) {
+		for _, name := range taskNames(slices.Concat(c.active, c.standby, c.warmup)) {
 			take(name+" in "+c.process, c.id)
 		}
 	}
 }
 
-// checkFailover checks that the log has the whole group, except for a running initial delay.
+// checkFailover checks that the log has the whole group, except for a running initial delay and
+// the reported offsets.
 func (r *streamsTrial) checkFailover() {
 	encode := func(d kmsg.StreamsGroupDescribeResponseGroup) []byte {
+		for i := range d.Members {
+			d.Members[i].TaskEndOffsets = nil
+		}
 		return (&kmsg.StreamsGroupDescribeResponse{Groups: []kmsg.StreamsGroupDescribeResponseGroup{d}}).AppendTo(nil)
 	}
 	before := r.describe()
@@ -181,7 +221,7 @@ func (r *streamsTrial) checkFailover() {
 
 // settle checks that all tasks run and are balanced once the faults have ended.
 func (r *streamsTrial) settle() {
-	for range 60 {
+	for range 100 {
 		for _, c := range r.threads {
 			r.heartbeat(c, false)
 			c.startTasks()

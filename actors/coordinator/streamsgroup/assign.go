@@ -23,7 +23,8 @@ type process struct {
 // assignor computes one target.
 type assignor struct {
 	workers []*worker
-	// had has the workers with a task in the previous target. The one that ran it comes first.
+	// had has the workers with a task in the previous target. The one that warms it up comes
+	// first, and then the one that ran it.
 	had map[task][]*worker
 	// A worker can take a task while its load is below quota. spare of them can take one more.
 	quota, spare int
@@ -53,12 +54,17 @@ func assign(l *layout, members []*member, standbys int) map[*member]assignment {
 			a.had[t] = append(a.had[t], w)
 		}
 	}
+	for _, w := range a.workers {
+		for _, t := range w.member.target.warmup {
+			a.had[t] = slices.Insert(a.had[t], 0, w)
+		}
+	}
 	a.assignActive(l.stateful)
 	a.assignActive(l.stateless)
 	a.assignStandbys(l.stateful, min(standbys, len(processes)-1))
 	targets := map[*member]assignment{}
 	for _, w := range a.workers {
-		targets[w.member] = assignment{newTaskSet(w.active), newTaskSet(w.standby)}
+		targets[w.member] = assignment{active: newTaskSet(w.active), standby: newTaskSet(w.standby)}
 	}
 	return targets
 }
@@ -107,7 +113,7 @@ func (a *assignor) assignActive(tasks taskSet) {
 		rest = newTaskSet(left)
 	}
 	place(func(t task) *worker {
-		if had := a.had[t]; len(had) > 0 && had[0].member.target.active.has(t) {
+		if had := a.had[t]; len(had) > 0 && !had[0].member.target.standby.has(t) {
 			return had[0]
 		}
 		return nil

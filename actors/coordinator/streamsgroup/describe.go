@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/message/setting"
 )
 
 type (
@@ -32,11 +34,11 @@ func (g *Group) endpoints() []endpointPartitions {
 			all = append(all, endpointPartitions{UserEndpoint: kmsg.Endpoint{Host: at.host, Port: at.port}})
 			tasks = append(tasks, assignment{})
 		}
-		tasks[i] = assignment{tasks[i].active.plus(m.assigned.active), tasks[i].standby.plus(m.assigned.standby)}
+		tasks[i] = tasks[i].plus(m.assigned)
 	}
 	for i := range all {
 		all[i].ActivePartitions = g.partitionsOf(tasks[i].active)
-		for _, t := range g.partitionsOf(tasks[i].standby) {
+		for _, t := range g.partitionsOf(tasks[i].standby.plus(tasks[i].warmup)) {
 			all[i].StandbyPartitions = append(all[i].StandbyPartitions, standbyPartitions(t))
 		}
 	}
@@ -66,6 +68,7 @@ func (g *Group) Describe() kmsg.StreamsGroupDescribeResponseGroup {
 	d.State = g.State()
 	d.Epoch = g.epoch
 	d.AssignmentEpoch = g.targetEpoch
+	d.AssignorName = new(setting.StreamsAssignor)
 	d.Topology = &kmsg.StreamsGroupDescribeResponseGroupTopology{Epoch: g.topology.Epoch,
 		Subtopologies: []kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology{}}
 	for _, s := range g.topology.Subtopologies {
@@ -91,8 +94,14 @@ func (g *Group) withPartitions(topics []kmsg.TopicInfo) []kmsg.TopicInfo {
 func (m *member) describe() kmsg.StreamsGroupDescribeResponseGroupMember {
 	d := kmsg.StreamsGroupDescribeResponseGroupMember{MemberID: m.id, MemberEpoch: m.epoch, ClientID: m.clientID, ClientHost: m.host,
 		TopologyEpoch: m.topologyEpoch, ProcessID: m.process, UserEndpoint: (*kmsg.StreamsGroupDescribeResponseGroupMemberUserEndpoint)(m.endpoint),
-		Assignment:       kmsg.StreamsAssignment{ActiveTasks: m.assigned.active.ids(), StandbyTasks: m.assigned.standby.ids()},
-		TargetAssignment: kmsg.StreamsAssignment{ActiveTasks: m.target.active.ids(), StandbyTasks: m.target.standby.ids()}}
+		TaskOffsets: describeOffsets(m.progress.offsets), TaskEndOffsets: describeOffsets(m.progress.ends),
+		Assignment: m.assigned.describe(), TargetAssignment: m.target.describe()}
+	if m.isAway() { // its tasks wait for it
+		d.Assignment = d.TargetAssignment
+	}
+	if m.instance != "" {
+		d.InstanceID = new(m.instance)
+	}
 	if m.rack != "" {
 		d.RackID = new(m.rack)
 	}

@@ -9,8 +9,9 @@
 // target's epoch, and those tasks that others have released. So no task is active at two members,
 // and no process has a task twice.
 //
-// As in Kafka 4.3 there are no static members, warm-up tasks or source topics by regular
-// expression.
+// A static member keeps its target while it restarts (static.go). A task with state can wait until
+// its next member has copied that state (warmup.go). As in Kafka 4.4, there are no source topics by
+// regular expression.
 package streamsgroup
 
 import (
@@ -49,8 +50,10 @@ type Group struct {
 	// endpointsEpoch changes with the tasks of the members that have an endpoint. It is not stored.
 	endpointsEpoch int32
 	// shutdownBy is the member that has asked all to stop; empty: none. As in Kafka, it is not stored,
-	// and holds until the group is empty.
+	// and holds until no member is present.
 	shutdownBy string
+	// description is the topology for people, as the present members have sent it. It is not stored.
+	description description
 }
 
 type member struct {
@@ -70,10 +73,14 @@ type member struct {
 	deadline time.Time
 	// revocationDeadline is zero if there is nothing to revoke.
 	revocationDeadline time.Time
+	// progress is that of its copies of state. It is not stored.
+	progress progress
 }
 
 // profile is what a member reports about itself.
 type profile struct {
+	// instance is the id that a static member keeps through restarts; empty for other members.
+	instance             string
 	rack, clientID, host string
 	// rebalanceMillis is how long it may take to revoke tasks.
 	rebalanceMillis int32
@@ -174,6 +181,7 @@ func (g *Group) updateTarget(e membership.Env) {
 		}
 	}
 	targets := assign(g.layout, current, g.settings(e).Standbys)
+	g.deferMoves(e, current, targets)
 	for _, m := range g.members {
 		if next := targets[m]; !next.equal(m.target) {
 			m.target = next
@@ -191,14 +199,22 @@ func (g *Group) removeMembers(e membership.Env, isGone func(*member) bool) {
 	g.bumpEpoch(e)
 	for _, m := range g.members {
 		if isGone(m) {
-			g.removeMemberRecords(e, m.id)
+			g.removeMemberRecords(e, m)
 		}
 	}
 	g.members = slices.DeleteFunc(g.members, isGone)
 	g.endpointsEpoch++
 	if len(g.members) == 0 {
-		g.shutdownBy = ""
 		g.delayUntil = time.Time{}
+	}
+	g.forgetStoppedApplication()
+}
+
+// forgetStoppedApplication drops what holds only while a member is present.
+func (g *Group) forgetStoppedApplication() {
+	if !g.hasOthers("") {
+		g.shutdownBy = ""
+		g.description = description{}
 	}
 }
 
@@ -239,6 +255,7 @@ func (g *Group) Loaded(e membership.Env) {
 	for _, m := range g.members {
 		m.deadline = deadline
 		m.setRevocationDeadline(e.Now)
+		m.progress.since = e.Now
 	}
 	g.TopicsChanged(e)
 }

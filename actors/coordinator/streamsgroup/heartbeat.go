@@ -3,6 +3,7 @@ package streamsgroup
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,13 +27,16 @@ func Refusal(p message.Problem) *message.StreamsGroupHeartbeatResponse {
 func (g *Group) Check(e membership.Env, ask *message.StreamsGroupHeartbeat) message.Problem {
 	q := ask.Request
 	m, joins := g.member(q.MemberID), q.MemberEpoch == message.JoinMemberEpoch
+	if p := g.checkInstance(e, q); p.Code != message.OK {
+		return p
+	}
 	var was profile
 	switch sizeMax := g.settings(e).SizeMax; {
 	case m == nil && !joins:
 		return membership.UnknownMember(g.name, q.MemberID)
-	case m == nil && len(g.members) >= sizeMax:
+	case m == nil && len(g.members) >= sizeMax && g.holderOf(q) == nil:
 		return membership.Refuse(message.GroupMaxSizeReached, "The streams group has reached its maximum capacity of %d members.", sizeMax)
-	case q.MemberEpoch == message.LeaveMemberEpoch:
+	case leaves(q):
 		return message.Problem{}
 	case !joins && q.ProcessID != nil && *q.ProcessID != m.process:
 		return membership.Refuse(message.InvalidRequest, "ProcessId can only change when (re-)joining.")
@@ -48,7 +52,11 @@ func (g *Group) Check(e membership.Env, ask *message.StreamsGroupHeartbeat) mess
 	return m.checkEpoch(q.MemberEpoch, ownedTasks(q))
 }
 
-// checkTopology refuses the topology of a member that joins. Unlike in Kafka 4.3, a group without
+func leaves(q *kmsg.StreamsGroupHeartbeatRequest) bool {
+	return q.MemberEpoch == message.LeaveMemberEpoch || q.MemberEpoch == message.StaticLeaveMemberEpoch
+}
+
+// checkTopology refuses the topology of a member that joins. Unlike in Kafka 4.4, a group without
 // other members takes any valid one. A member with an older epoch may join, and gets no tasks.
 func (g *Group) checkTopology(e membership.Env, q *kmsg.StreamsGroupHeartbeatRequest) message.Problem {
 	encoded := encodeTopology(q.Topology)
@@ -64,8 +72,9 @@ func (g *Group) checkTopology(e membership.Env, q *kmsg.StreamsGroupHeartbeatReq
 	return message.Problem{}
 }
 
+// hasOthers reports whether a member with another id is present.
 func (g *Group) hasOthers(id string) bool {
-	return len(g.members) > 1 || len(g.members) == 1 && g.members[0].id != id
+	return slices.ContainsFunc(g.members, func(m *member) bool { return m.id != id && !m.isAway() })
 }
 
 func (g *Group) hasTopology(encoded []byte) bool {
@@ -77,7 +86,7 @@ func ownedTasks(q *kmsg.StreamsGroupHeartbeatRequest) *assignment {
 	if q.ActiveTasks == nil {
 		return nil
 	}
-	return &assignment{tasksOf(q.ActiveTasks), tasksOf(q.StandbyTasks)}
+	return &assignment{tasksOf(q.ActiveTasks), tasksOf(q.StandbyTasks), tasksOf(q.WarmupTasks)}
 }
 
 // with returns the profile after a heartbeat.
@@ -85,6 +94,9 @@ func (p profile) with(ask *message.StreamsGroupHeartbeat) profile {
 	q := ask.Request
 	p.clientID = ask.ClientID
 	p.host = ask.Host
+	if q.InstanceID != nil {
+		p.instance = *q.InstanceID
+	}
 	if q.RackID != nil {
 		p.rack = *q.RackID
 	}
@@ -116,8 +128,12 @@ func (g *Group) Heartbeat(e membership.Env, ask *message.StreamsGroupHeartbeat) 
 	if q.ShutdownApplication && g.shutdownBy == "" {
 		g.shutdownBy = q.MemberID
 	}
-	if q.MemberEpoch == message.LeaveMemberEpoch {
-		g.removeMembers(e, func(m *member) bool { return m.id == q.MemberID })
+	if leaves(q) {
+		if holder := g.holderOf(q); holder != nil && q.MemberEpoch == message.StaticLeaveMemberEpoch {
+			g.leaveForNow(e, holder)
+		} else {
+			g.removeMembers(e, func(m *member) bool { return m.id == q.MemberID })
+		}
 		g.TopicsChanged(e)
 		return &message.StreamsGroupHeartbeatResponse{
 			Response: kmsg.StreamsGroupHeartbeatResponse{MemberID: q.MemberID, MemberEpoch: q.MemberEpoch, Status: []status{}}}
@@ -133,9 +149,15 @@ func (g *Group) Heartbeat(e membership.Env, ask *message.StreamsGroupHeartbeat) 
 		e.Write(membership.MemberKey(profileKey, g.name, m.id), m.encode())
 	}
 	m.deadline = e.Now.Add(g.settings(e).Session)
-	g.TopicsChanged(e)
+	g.refresh(e)
+	m.progress.update(q, g.layout.stateful)
+	g.updateTarget(e)
+	g.endWarmups(e, m)
 	was, owned := *m, ownedTasks(q)
 	g.reconcile(e.Now, m, owned)
+	if len(m.assigned.warmup.minus(was.assigned.warmup)) > 0 {
+		m.progress.since = e.Now
+	}
 	changed := !was.assigned.equal(m.assigned)
 	if was.epoch != m.epoch {
 		m.previousEpoch = q.MemberEpoch
@@ -157,8 +179,16 @@ func (g *Group) join(e membership.Env, ask *message.StreamsGroupHeartbeat) {
 	if delay := g.settings(e).InitialDelay; len(g.members) == 0 && delay > 0 {
 		g.delayUntil = e.Now.Add(delay)
 	}
+	encoded := encodeTopology(q.Topology)
+	isNewTopology := !g.hasOthers(q.MemberID) && !g.hasTopology(encoded)
+	if holder := g.holderOf(q); holder != nil && holder.id != q.MemberID && !isNewTopology {
+		g.replace(e, holder, q)
+		return
+	}
 	g.bumpEpoch(e)
-	if encoded := encodeTopology(q.Topology); !g.hasOthers(q.MemberID) && !g.hasTopology(encoded) {
+	if isNewTopology {
+		g.removeMembers(e, (*member).isAway)
+		g.description = description{}
 		e.Write(membership.GroupKey(topologyKey, g.name), encoded)
 		// The copy has no part of the request's frame.
 		g.topology = newTopology(readTopology(membership.NewDecoder(encoded[len(membership.NewValue()):])))
@@ -179,10 +209,15 @@ func (g *Group) respond(e membership.Env, m *member, q *kmsg.StreamsGroupHeartbe
 	resp.MemberEpoch = m.epoch
 	resp.HeartbeatIntervalMillis = int32(g.interval(e, m).Milliseconds())
 	resp.Status = g.statuses(m)
+	warmups := g.warmups(e)
+	resp.AcceptableRecoveryLag = warmups.AcceptableLag
+	if m.progress.isReported {
+		resp.TaskOffsetIntervalMillis = int32(warmups.ReportInterval.Milliseconds())
+	}
 	if withTasks {
 		resp.ActiveTasks = m.assigned.active.ids()
 		resp.StandbyTasks = m.assigned.standby.ids()
-		resp.WarmupTasks = []kmsg.TaskIDs{}
+		resp.WarmupTasks = m.assigned.warmup.ids()
 	}
 	resp.EndpointInformationEpoch = g.endpointsEpoch
 	if q.EndpointInformationEpoch != g.endpointsEpoch || q.MemberEpoch == message.JoinMemberEpoch {
@@ -191,6 +226,7 @@ func (g *Group) respond(e membership.Env, m *member, q *kmsg.StreamsGroupHeartbe
 	// A client's rights create only the topics that it has named.
 	if m.topologyEpoch == g.topology.Epoch {
 		answer.Missing = g.layout.missing
+		resp.TopologyDescriptionRequired = g.description.isWanted()
 	}
 	return answer
 }
@@ -206,6 +242,8 @@ func (g *Group) interval(e membership.Env, m *member) time.Duration {
 		return min(usual, max(g.delayUntil.Sub(e.Now), waitingInterval))
 	case m.state() == memberUnreleased:
 		return min(usual, waitingInterval)
+	case g.hasWarmups():
+		return min(usual, warmingInterval)
 	}
 	return usual
 }

@@ -32,15 +32,15 @@ func (g *Group) reconcile(now time.Time, m *member, owned *assignment) {
 	if mayOwn(m.revoking) || m.epoch == g.targetEpoch && m.state() == memberStable {
 		return
 	}
-	// A standby replica that is to become active stays up to date until then.
-	surplus := m.assigned.minus(m.target).minus(assignment{standby: m.target.active})
+	// A copy that is to become active stays up to date until then.
+	surplus := m.assigned.minus(m.target).withoutCopiesOf(m.target.active)
 	m.assigned = m.assigned.minus(surplus)
 	m.revoking = assignment{}
 	if mayOwn(surplus) {
 		m.revoking = surplus
 	} else {
 		gained := g.released(m, m.target.minus(m.assigned))
-		m.assigned = assignment{m.assigned.active.plus(gained.active), m.assigned.standby.minus(gained.active).plus(gained.standby)}
+		m.assigned = m.assigned.withoutCopiesOf(gained.active).plus(gained)
 		m.epoch = g.targetEpoch
 	}
 	m.setRevocationDeadline(now)
@@ -71,7 +71,7 @@ func (g *Group) released(m *member, wanted assignment) assignment {
 		for _, held := range [...]assignment{other.assigned, other.revoking} {
 			wanted.active = wanted.active.minus(held.active)
 			if other.process == m.process {
-				wanted = wanted.minus(held).minus(assignment{active: held.standby, standby: held.active})
+				wanted = wanted.without(held.active).without(held.standby).without(held.warmup)
 			}
 		}
 	}
@@ -91,7 +91,7 @@ func (g *Group) CheckCommit(q *message.CommitOffsets) message.Code {
 	switch {
 	case q.Generation < 0 && len(g.members) == 0:
 		return message.OK
-	case m == nil:
+	case m == nil, m.isAway():
 		return message.UnknownMemberID
 	case !q.AtLeastV9:
 		return message.UnsupportedVersion
@@ -127,7 +127,7 @@ func (g *Group) CheckFetch(q *message.FetchOffsets) message.Code {
 // member that has missed a response, and owns nothing but what it may.
 func (m *member) checkEpoch(epoch int32, owned *assignment) message.Problem {
 	if epoch == m.epoch || epoch == m.previousEpoch && owned != nil &&
-		owned.minus(m.assigned).minus(m.revoking).minus(assignment{standby: m.assigned.active.plus(m.revoking.active)}).isEmpty() {
+		owned.minus(m.assigned).minus(m.revoking).withoutCopiesOf(m.assigned.active.plus(m.revoking.active)).isEmpty() {
 		return message.Problem{}
 	}
 	return membership.Refuse(message.FencedMemberEpoch, "The streams group member has another member epoch (%d) than the one known by the "+

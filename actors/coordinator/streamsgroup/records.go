@@ -59,9 +59,15 @@ func (g *Group) writeAssignment(e membership.Env, m *member) {
 	e.Write(membership.MemberKey(assignmentKey, g.name, m.id), endStruct(appendAssignment(v, m.revoking, m.since)))
 }
 
-func (g *Group) removeMemberRecords(e membership.Env, id string) {
-	for _, kind := range [...]int16{assignmentKey, targetKey, profileKey} {
-		e.Write(membership.MemberKey(kind, g.name, id), nil)
+// removeMemberRecords writes a member's tombstones. One that is away loses its assignment last.
+// With only a profile it would seem present after a failover, and keep its successor out.
+func (g *Group) removeMemberRecords(e membership.Env, m *member) {
+	kinds := []int16{assignmentKey, targetKey, profileKey}
+	if m.isAway() {
+		kinds = []int16{targetKey, profileKey, assignmentKey}
+	}
+	for _, kind := range kinds {
+		e.Write(membership.MemberKey(kind, g.name, m.id), nil)
 	}
 }
 
@@ -73,7 +79,7 @@ func (g *Group) Remove(e membership.Env) {
 }
 
 func appendAssignment(to []byte, a assignment, since map[task]int32) []byte {
-	return appendTasks(appendTasks(appendTasks(to, a.active, since), a.standby, nil), nil, nil)
+	return appendTasks(appendTasks(appendTasks(to, a.active, since), a.standby, nil), a.warmup, nil)
 }
 
 func appendTasks(to []byte, tasks taskSet, since map[task]int32) []byte {
@@ -89,9 +95,7 @@ func appendTasks(to []byte, tasks taskSet, since map[task]int32) []byte {
 
 // readAssignment reads tasks in the three roles, and adds the epochs that it finds to since.
 func readAssignment(d *membership.Decoder, since map[task]int32) assignment {
-	a := assignment{readTasks(d, since), readTasks(d, since)}
-	readTasks(d, since) // warm-up tasks
-	return a
+	return assignment{readTasks(d, since), readTasks(d, since), readTasks(d, since)}
 }
 
 func readTasks(d *membership.Decoder, since map[task]int32) taskSet {
@@ -122,7 +126,7 @@ func readStructs[T any](d *membership.Decoder, each func() T) []T {
 }
 
 func (p profile) encode() []byte {
-	v := membership.AppendNullable(membership.NewValue(), "") // the instance of a static member
+	v := membership.AppendNullable(membership.NewValue(), p.instance)
 	v = membership.AppendNullable(v, p.rack)
 	v = kbin.AppendCompactString(v, p.clientID)
 	v = kbin.AppendCompactString(v, p.host)
@@ -140,9 +144,8 @@ func (p profile) encode() []byte {
 }
 
 func readProfile(d *membership.Decoder) profile {
-	d.Nullable()
-	p := profile{rack: d.Nullable(), clientID: d.CompactString(), host: d.CompactString(), rebalanceMillis: d.Int32(), topologyEpoch: d.Int32(),
-		process: d.CompactString()}
+	p := profile{instance: d.Nullable(), rack: d.Nullable(), clientID: d.CompactString(), host: d.CompactString(),
+		rebalanceMillis: d.Int32(), topologyEpoch: d.Int32(), process: d.CompactString()}
 	if d.Int8() >= 0 {
 		p.endpoint = &kmsg.StreamsGroupHeartbeatRequestUserEndpoint{Host: d.CompactString(), Port: d.Uint16()}
 		d.Tags(nil)
@@ -257,7 +260,9 @@ func (g *Group) replayTombstone(kind int16, id string) {
 	case kind == topologyKey:
 		g.topology = topology{}
 	case !found:
-	case kind == profileKey:
+	case kind == profileKey && g.members[i].isAway():
+		g.members[i].hasProfile = false
+	case kind == profileKey, kind == assignmentKey && g.members[i].isAway() && !g.members[i].hasProfile:
 		g.members = slices.Delete(g.members, i, i+1)
 	case kind == targetKey:
 		g.members[i].target = assignment{}

@@ -72,19 +72,39 @@ func (s taskSet) ids() []kmsg.TaskIDs {
 	return all
 }
 
-// assignment has the tasks that a member runs, and those of whose state it keeps a copy.
-type assignment struct{ active, standby taskSet }
+// assignment has the tasks that a member runs, and those of whose state it keeps a copy: as a
+// standby replica, or to warm up until it can run them.
+type assignment struct{ active, standby, warmup taskSet }
 
-func (a assignment) isEmpty() bool { return len(a.active)+len(a.standby) == 0 }
+func (a assignment) isEmpty() bool { return len(a.active)+len(a.standby)+len(a.warmup) == 0 }
 
 func (a assignment) equal(b assignment) bool {
-	return slices.Equal(a.active, b.active) && slices.Equal(a.standby, b.standby)
+	return slices.Equal(a.active, b.active) && slices.Equal(a.standby, b.standby) && slices.Equal(a.warmup, b.warmup)
 }
 
 func (a assignment) overlaps(b assignment) bool {
-	return a.active.overlaps(b.active) || a.standby.overlaps(b.standby)
+	return a.active.overlaps(b.active) || a.standby.overlaps(b.standby) || a.warmup.overlaps(b.warmup)
 }
 
 func (a assignment) minus(b assignment) assignment {
-	return assignment{a.active.minus(b.active), a.standby.minus(b.standby)}
+	return assignment{a.active.minus(b.active), a.standby.minus(b.standby), a.warmup.minus(b.warmup)}
+}
+
+func (a assignment) plus(b assignment) assignment {
+	return assignment{a.active.plus(b.active), a.standby.plus(b.standby), a.warmup.plus(b.warmup)}
+}
+
+// withoutCopiesOf returns the assignment without standby and warm-up tasks for some tasks.
+func (a assignment) withoutCopiesOf(tasks taskSet) assignment {
+	return a.minus(assignment{standby: tasks, warmup: tasks})
+}
+
+// without returns the assignment without some tasks in any role.
+func (a assignment) without(tasks taskSet) assignment {
+	return a.minus(assignment{tasks, tasks, tasks})
+}
+
+func (a assignment) describe() kmsg.StreamsAssignment {
+	return kmsg.StreamsAssignment{ActiveTasks: a.active.ids(), StandbyTasks: a.standby.ids(),
+		WarmupTasks: a.warmup.ids()}
 }
