@@ -26,6 +26,7 @@ import (
 // with a topic that does.
 func TestLastingFaultsOnKafka(t *testing.T) {
 	skipUnlessAtLength(t)
+	t.Setenv("KAFKA_VERSION", "4.3.1") // lasting.tmpl names it
 	runTool(t, kafkaScript, "install")
 	isolate(t, func() {
 		s, pids := startKafka(t)

@@ -20,7 +20,8 @@ import (
 // get each new committed record, and no old one again.
 func TestWayBack(t *testing.T) {
 	skipUnlessAll(t)
-	jars := kafkaJars(t) + string(os.PathListSeparator) + jarsOf(t, "testdata/mirrormaker-pom.xml")
+	// MirrorMaker is of an older release than the broker, so its own jars come first.
+	jars := jarsOf(t, "testdata/mirrormaker-pom.xml") + string(os.PathListSeparator) + kafkaJars(t)
 	k, to := startKafka(t, 1, "SASL_PLAINTEXT"), startTarget(t)
 	k.createTopic(t, "orders", 3)
 	produce(t, k.client(t), numbered("orders", "old", 30)...)
