@@ -70,7 +70,7 @@ func (t *Transactions) abortTimedOut(now time.Time) {
 // expireIDs deletes transactional ids that have not been used for the retention time.
 func (t *Transactions) expireIDs(now time.Time) {
 	for _, x := range t.all() {
-		if x.state.idle() && now.UnixMilli()-x.updated >= t.settings.Retention.Milliseconds() {
+		if x.state.idle() && len(x.deferred) == 0 && now.UnixMilli()-x.updated >= t.settings.Retention.Milliseconds() {
 			t.removeID(x)
 			t.effects.Records = append(t.effects.Records, brain.Record{Key: recordKey(x.id)})
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/coordinator/brain"
 	"github.com/troupe-broker/troupe/actors/message"
 )
@@ -33,13 +34,13 @@ func (t *Transactions) sendMarkers(now time.Time, x *transaction) {
 
 // sendMarker sends the marker for one partition. A purged partition needs none.
 //
-// A transaction has the names of its topics. So each topic that has lost such a name since the
-// transaction began gets a marker too, by its alias.
+// A transaction has the names of its topics. So each topic that has lost such a name since it
+// joined gets a marker too, by its alias.
 func (t *Transactions) sendMarker(now time.Time, x *transaction, p message.TopicPartition) {
 	ref := pendingMarker{x.id, x.producerID, x.producerEpoch, p}
 	for former, deletion := range t.image.FormerlyNamed(p.Topic) {
 		alias := message.TopicPartition{Topic: former.Alias(p.Topic), Index: p.Index}
-		if deletion.Index > x.seen.begunAt && x.addPartitions([]message.TopicPartition{alias}) {
+		if x.mayHaveJoined(former, deletion, p.Index) && x.addPartitions([]message.TopicPartition{alias}) {
 			t.sendMarker(now, x, alias)
 		}
 	}
@@ -50,7 +51,7 @@ func (t *Transactions) sendMarker(now time.Time, x *transaction, p message.Topic
 	}
 	leader := topic.Partition(p.Index).Leader
 	if leader == message.NoNode {
-		t.retryMarker(now, ref)
+		t.retryMarker(now, x, ref)
 		return
 	}
 	to := message.TxnMarkerAt(leader, topic.Name, topic.PartitionID(p.Index))
@@ -58,8 +59,45 @@ func (t *Transactions) sendMarker(now time.Time, x *transaction, p message.Topic
 		ProducerID: x.producerID, ProducerEpoch: x.producerEpoch, CoordinatorEpoch: t.env.LeaderEpoch, Commit: x.state == prepareCommit, TxnVersion: x.clientTxnVersion}})
 }
 
-func (t *Transactions) retryMarker(now time.Time, ref pendingMarker) {
-	t.unwrittenMarkers = append(t.unwrittenMarkers, ref)
+// noteJoins notes the topics that join the transaction with these partitions.
+func (x *transaction) noteJoins(partitions []message.TopicPartition, index int64) {
+	for _, p := range partitions {
+		at, _ := slices.BinarySearchFunc(x.partitions, message.TopicPartition{Topic: p.Topic}, comparePartitions)
+		if at == len(x.partitions) || x.partitions[at].Topic != p.Topic {
+			x.setJoinedAt(p.Topic, index)
+		}
+	}
+}
+
+func (x *transaction) setJoinedAt(topic string, index int64) {
+	if x.joinedAt == nil {
+		x.joinedAt = map[string]int64{}
+	}
+	x.joinedAt[topic] = index
+}
+
+// mayHaveJoined reports whether a partition of a topic that has lost its name may have records of
+// the transaction. If not, the transaction must not wait for it: it may never have a leader again.
+//
+// Without the index, only the clocks of two nodes can tell. They decide only for a partition that
+// lacks replicas, since a needless marker does no harm to a healthy one.
+func (x *transaction) mayHaveJoined(former *image.Topic, d message.Deletion, index int32) bool {
+	if joined, isKnown := x.joinedAt[d.Name]; isKnown {
+		return d.Index > joined
+	}
+	p := former.Partition(index)
+	isHealthy := p != nil && p.Leader != message.NoNode && len(p.ISR) == len(p.Replicas)
+	return isHealthy || d.Millis >= x.started
+}
+
+func (t *Transactions) retryMarker(now time.Time, x *transaction, ref pendingMarker) {
+	if !t.deferMarker(now, x, ref.partition) {
+		t.unwrittenMarkers = append(t.unwrittenMarkers, ref)
+		t.scheduleRetry(now)
+	}
+}
+
+func (t *Transactions) scheduleRetry(now time.Time) {
 	if t.retryAt.IsZero() {
 		t.retryAt = now.Add(markerBackoff)
 	}
@@ -73,7 +111,8 @@ func (t *Transactions) txnMarkerWritten(now time.Time, ref pendingMarker, answer
 	}
 	m, _ := answer.(*message.TxnMarkerWritten)
 	if m == nil || m.Code != message.OK && !t.isOvertaken(x, m) {
-		t.retryMarker(now, ref)
+		t.retryMarker(now, x, ref)
+		t.tryComplete(now, x)
 		return
 	}
 	if x.clientTxnVersion < 2 {
@@ -96,7 +135,12 @@ func (t *Transactions) awaitingMarker(ref pendingMarker) *transaction {
 func (t *Transactions) resendMarkers(now time.Time) {
 	failed := t.unwrittenMarkers
 	t.unwrittenMarkers = nil
+	deferred := t.unwrittenDeferred
+	t.unwrittenDeferred = nil
 	t.retryAt = time.Time{}
+	for _, ref := range deferred {
+		t.sendDeferred(now, ref)
+	}
 	for _, ref := range failed {
 		if x := t.awaitingMarker(ref); x != nil {
 			t.sendMarker(now, x, ref.partition)
@@ -118,6 +162,7 @@ func (t *Transactions) tryComplete(now time.Time, x *transaction) bool {
 	}
 	t.setState(x, x.state+completeCommit-prepareCommit)
 	x.partitions = nil
+	x.joinedAt = nil
 	t.writeTransaction(now, x)
 	x.noteCommit()
 	t.holds.completed = append(t.holds.completed, x.id)

@@ -23,9 +23,18 @@ import (
 //	                        tags of version 1: 0 previous producer id, 1 next producer id,
 //	                        2 transaction version of the client that ended it
 //
+// From feature level 7 on, version 1 has two more tags, which Kafka's tools skip.
+//
 // The last producer epoch, whose owner may request the current one, is not in them. It is known
 // after the end of a transaction of version 2, which raises the epoch. If InitProducerId has raised
 // the epoch, its owner is fenced after a failover, as in Kafka.
+
+const (
+	// joinedAtTag of a topic has 8 bytes: its entry in transaction.joinedAt.
+	joinedAtTag = 10_000
+	// deferredTag of the value has transaction.deferred.
+	deferredTag = 10_000
+)
 
 func recordKey(id string) []byte {
 	k := kmsg.TxnMetadataKey{TransactionalID: id}
@@ -33,7 +42,7 @@ func recordKey(id string) []byte {
 }
 
 // record returns the record of a transactional id, in the format of a transaction version.
-func (x *transaction) record(version int16) brain.Record {
+func (x *transaction) record(version int16, level message.Level) brain.Record {
 	v := kmsg.TxnMetadataValue{ProducerID: x.producerID, ProducerEpoch: x.producerEpoch, TimeoutMillis: int32(x.timeout.Milliseconds()), State: kmsg.TransactionState(x.state),
 		LastUpdateTimestamp: x.updated, StartTimestamp: x.started, PreviousProducerID: x.previousProducerID, NextProducerID: x.nextProducerID, ClientTransactionVersion: x.clientTxnVersion,
 		NextProducerEpoch: -1}
@@ -42,6 +51,14 @@ func (x *transaction) record(version int16) brain.Record {
 	}
 	if x.state != empty {
 		v.Topics = groupByTopic(x.partitions)
+	}
+	for i := range v.Topics {
+		if index, isKnown := x.joinedAt[v.Topics[i].Topic]; isKnown && level >= message.Level7 {
+			v.Topics[i].UnknownTags.Set(joinedAtTag, kbin.AppendInt64(nil, index))
+		}
+	}
+	if len(x.deferred) > 0 {
+		v.UnknownTags.Set(deferredTag, appendDeferred(nil, x.deferred))
 	}
 	return brain.Record{Key: recordKey(x.id), Value: v.AppendTo(nil)}
 }
@@ -165,14 +182,25 @@ func (d *decoder) topics(x *transaction) {
 			p.Index = d.Int32()
 			x.addPartitions([]message.TopicPartition{p})
 		}
-		if d.flexible {
-			d.tags(nil)
+		d.topicTags(x, p.Topic)
+	}
+}
+
+// topicTags reads the tagged fields of a topic, and skips unknown ones.
+func (d *decoder) topicTags(x *transaction, topic string) {
+	if !d.flexible {
+		return
+	}
+	for n := d.Uvarint(); n > 0 && d.Ok(); n-- {
+		number, size := d.Uvarint(), int(d.Uvarint())
+		field := kbin.Reader{Src: d.Span(size)}
+		if index := field.Int64(); number == joinedAtTag && field.Ok() {
+			x.setJoinedAt(topic, index)
 		}
 	}
 }
 
-// tags reads the tagged fields at the end of a struct. Unknown fields are skipped, and all of them
-// if x is nil.
+// tags reads the tagged fields at the end of a value, and skips unknown ones.
 func (d *decoder) tags(x *transaction) {
 	if !d.flexible {
 		return
@@ -180,7 +208,7 @@ func (d *decoder) tags(x *transaction) {
 	for n := d.Uvarint(); n > 0 && d.Ok(); n-- {
 		number, size := d.Uvarint(), int(d.Uvarint())
 		field := kbin.Reader{Src: d.Span(size)}
-		if x == nil || !d.Ok() {
+		if !d.Ok() {
 			continue
 		}
 		switch number {
@@ -190,6 +218,8 @@ func (d *decoder) tags(x *transaction) {
 			x.nextProducerID = field.Int64()
 		case 2:
 			x.clientTxnVersion = field.Int16()
+		case deferredTag:
+			x.deferred = readDeferred(&field)
 		default:
 			continue
 		}
@@ -208,6 +238,9 @@ func (t *Transactions) Loaded(now time.Time) brain.Effects {
 	t.abortChecked = now
 	t.retentionChecked = now
 	for _, x := range t.all() {
+		for _, m := range x.deferred {
+			t.retryDeferred(now, deferredRef{x.id, m})
+		}
 		if x.state.ending() {
 			t.sendMarkers(now, x)
 		}

@@ -28,6 +28,11 @@ type transaction struct {
 	state          state
 	// partitions are sorted. While the transaction ends they are those without a marker.
 	partitions []message.TopicPartition
+	// joinedAt has for its topics the index of the metadata at which the first partition joined. It
+	// lacks those that were replayed from a record without it.
+	joinedAt map[string]int64
+	// deferred are the markers of ended transactions that deleted topics still lack.
+	deferred []deferredMarker
 	// started is when the transaction began, in milliseconds; -1: none has begun.
 	started int64
 	// updated is when the last record was written, in milliseconds.

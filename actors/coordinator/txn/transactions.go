@@ -58,9 +58,10 @@ type Transactions struct {
 	holds holds
 	// pauses keep commits from being decided.
 	pauses []*pause
-	// unwrittenMarkers are sent again at retryAt, which is zero if there are none.
-	unwrittenMarkers []pendingMarker
-	retryAt          time.Time // zero: there are none
+	// unwrittenMarkers and unwrittenDeferred are sent again at retryAt.
+	unwrittenMarkers  []pendingMarker
+	unwrittenDeferred []deferredRef
+	retryAt           time.Time // zero: there are none
 	// abortChecked is the time of the last search for transactions that have timed out.
 	abortChecked time.Time
 	// retentionChecked is the time of the last search for expired transactional ids.
@@ -141,6 +142,8 @@ func (t *Transactions) HandleAnswer(now time.Time, ref, answer any) brain.Effect
 	switch ref := ref.(type) {
 	case pendingMarker:
 		t.txnMarkerWritten(now, ref, answer)
+	case deferredRef:
+		t.deferredWritten(now, ref, answer)
 	case producerIDRequest:
 		t.producerIDReceived(now, ref, answer)
 	}
@@ -171,5 +174,5 @@ func (t *Transactions) reply(to brain.Caller, answer any) {
 // writeTransaction writes the record of a transactional id.
 func (t *Transactions) writeTransaction(now time.Time, x *transaction) {
 	x.updated = now.UnixMilli()
-	t.effects.Records = append(t.effects.Records, x.record(t.txnVersion()))
+	t.effects.Records = append(t.effects.Records, x.record(t.txnVersion(), t.image.RecordedLevel()))
 }

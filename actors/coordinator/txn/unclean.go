@@ -15,8 +15,6 @@ type witnessed struct {
 	epochStart bool
 	// begunIn is the metadata at the begin of the open transaction; nil if it was replayed.
 	begunIn *image.Image
-	// begunAt is the index of that metadata, also while the transaction ends; 0 if it was replayed.
-	begunAt int64
 	// markers has the offset of the last marker of version 1 in each partition; -1: not known.
 	markers map[message.TopicPartition]int64
 }
@@ -46,6 +44,9 @@ func (t *Transactions) findOutcome(now time.Time, m *message.FindTxnOutcome) mes
 	x := t.ofProducer(m.ProducerID)
 	if x == nil {
 		return message.TxnOfOtherCoordinator
+	}
+	if deferred, isDeferred := t.deferredFor(x, m.Partition); isDeferred {
+		return deferred.outcome(m)
 	}
 	awaited := x.producerID == m.ProducerID && x.producerEpoch == m.ProducerEpoch && x.has(m.Partition)
 	last := x.producerID == m.ProducerID && x.producerEpoch == m.ProducerEpoch+1 && x.clientTxnVersion >= 2

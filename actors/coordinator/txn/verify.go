@@ -19,13 +19,19 @@ func (t *Transactions) verifyTxn(now time.Time, m *message.VerifyTxn) *message.T
 	if codes := t.unknownPartitions(m.Partitions); codes != nil {
 		return &message.TxnVerified{Codes: codes}
 	}
+	for _, p := range m.Partitions {
+		if _, lacksMarker := t.deferredFor(x, p); lacksMarker {
+			return &message.TxnVerified{Code: message.ConcurrentTransactions}
+		}
+	}
 	begins := x.state != ongoing
 	if begins {
 		t.setState(x, ongoing)
 		x.started = now.UnixMilli()
 		x.seen.begunIn = t.image
-		x.seen.begunAt = t.image.Index
+		x.joinedAt = nil
 	}
+	x.noteJoins(m.Partitions, t.image.Index)
 	if x.addPartitions(m.Partitions) || begins {
 		t.writeTransaction(now, x)
 	}
