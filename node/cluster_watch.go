@@ -153,7 +153,7 @@ func (w *watchedMesh) logPredecessors(img *image.Image) {
 // to lose.
 func directoryAdvice(img *image.Image, me, predecessor message.NodeID) string {
 	keeps := me < predecessor
-	for t := range img.Topics() {
+	for t := range img.StoredTopics() {
 		keeps = keeps || slices.ContainsFunc(t.Partitions, func(p image.Partition) bool { return p.IsReplica(me) })
 	}
 	if keeps {
@@ -169,7 +169,7 @@ func sharesListener(a, b *image.Broker) bool {
 
 // hasUserReplicas reports whether a node has a replica of a topic that is not internal.
 func hasUserReplicas(img *image.Image, n message.NodeID) bool {
-	for t := range img.Topics() {
+	for t := range img.StoredTopics() {
 		if !t.Internal && slices.ContainsFunc(t.Partitions, func(p image.Partition) bool { return p.IsReplica(n) }) {
 			return true
 		}

@@ -67,7 +67,8 @@ func (n *Node) startReadiness() http.Readiness {
 	return http.Readiness{Unready: "starting"}
 }
 
-// partitionCounts are the numbers of partitions in each state, as the metadata has them.
+// partitionCounts are the numbers of partitions in each state, as the metadata has them. Deleted
+// topics count where replicas are missing, and not where clients are refused.
 type partitionCounts struct {
 	leaderless int // in the whole cluster
 
@@ -77,16 +78,22 @@ type partitionCounts struct {
 	repairing       int // a rack repair is moving a replica
 	underMinISR     int // fewer are in sync than min.insync.replicas or min.insync.racks
 
-	// catchingUp are this node's replicas that are not in sync although there is a leader, without
-	// those that are being added.
+	// catchingUp is Image.CatchingUp.
 	catchingUp int
 }
 
 func countPartitions(img *image.Image, node message.NodeID, static setting.Values) (s partitionCounts) {
 	layers := img.Layers(node, static)
-	for t := range img.Topics() {
+	s.catchingUp = img.CatchingUp(node)
+	for t := range img.StoredTopics() {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
+			if p.IsLeader(node) {
+				s.countReplicas(p)
+			}
+			if t.IsDeleted() { // it refuses no client
+				continue
+			}
 			var least setting.InSync
 			if p.IsLeader(node) {
 				least = img.MinInSync(t, p, layers)
@@ -97,24 +104,25 @@ func countPartitions(img *image.Image, node message.NodeID, static setting.Value
 	return s
 }
 
+func (s *partitionCounts) countReplicas(p *image.Partition) {
+	wanted := len(p.Replicas)
+	if p.Placement == message.MovingForRepair {
+		s.repairing++
+		wanted -= len(p.Adding)
+	}
+	if len(p.ISR) < wanted {
+		s.underReplicated++
+	}
+}
+
 func (s *partitionCounts) count(p *image.Partition, node message.NodeID, least int, spansRacks bool) {
 	switch {
 	case p.Leader == message.NoNode:
 		s.leaderless++
 	case p.Leader == node:
 		s.led++
-		wanted := len(p.Replicas)
-		if p.Placement == message.MovingForRepair {
-			s.repairing++
-			wanted -= len(p.Adding)
-		}
-		if len(p.ISR) < wanted {
-			s.underReplicated++
-		}
 		if len(p.ISR) < min(least, len(p.Replicas)) || !spansRacks {
 			s.underMinISR++
 		}
-	case p.IsReplica(node) && !p.InSync(node) && !p.Reassigning():
-		s.catchingUp++
 	}
 }

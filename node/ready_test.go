@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/tests/long"
 	"github.com/troupe-broker/troupe/tests/wait"
 )
@@ -19,8 +20,7 @@ import (
 func TestPartitionsAreCountedByTheirState(t *testing.T) {
 	const me, other, third = 1, 2, 3
 	nodes := func(n ...message.NodeID) []message.NodeID { return n }
-	var s partitionCounts
-	for _, p := range []image.Partition{
+	partitions := []image.Partition{
 		{Leader: me, Replicas: nodes(me, other, third), ISR: nodes(me, other, third)},
 		{Leader: me, Replicas: nodes(me, other, third), ISR: nodes(me, other)},
 		{Leader: me, Replicas: nodes(me, other, third), ISR: nodes(me)},
@@ -30,12 +30,25 @@ func TestPartitionsAreCountedByTheirState(t *testing.T) {
 		// A new replica.
 		{Leader: other, Replicas: nodes(me, other), ISR: nodes(other), Adding: nodes(me)},
 		{Leader: other, Replicas: nodes(other), ISR: nodes(other)},
-	} {
-		s.count(&p, me, 2, true)
 	}
+	id := message.TopicID{1}
+	records := []message.MetadataRecord{&message.TopicRecord{Name: "t", ID: id}, &message.ConfigRecord{
+		Resource: message.Resource{Kind: message.ResourceTopic, Name: "t"},
+		Key:      "min.insync.replicas", Value: new("2")}}
+	for i, p := range partitions {
+		records = append(records, p.Record(message.PartitionID{Topic: id, Index: int32(i)}))
+	}
+	live, _, _ := image.Empty().Apply(1, records...)
+	s := countPartitions(live, me, setting.Values{})
 	s.count(&image.Partition{Leader: me, Replicas: nodes(me, other), ISR: nodes(me, other)}, me, 2, false)
 	if want := (partitionCounts{leaderless: 1, led: 5, underReplicated: 2, underMinISR: 2, catchingUp: 1}); s != want {
 		t.Errorf("%+v, want %+v", s, want)
+	}
+	deleted, _, _ := live.Apply(2,
+		&message.TopicNameRecord{ID: id, Name: live.Topic("t").Alias("t"), Deletions: []message.Deletion{{Name: "t"}}})
+	s = countPartitions(deleted, me, setting.Values{})
+	if want := (partitionCounts{underReplicated: 2, catchingUp: 1}); s != want {
+		t.Errorf("after the deletion: %+v, want %+v", s, want)
 	}
 }
 

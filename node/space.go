@@ -69,11 +69,14 @@ var (
 		"Growth of the topic that has grown most on this node in the last 15 to 30 minutes.", []string{"topic"}, nil)
 	otherGrowthDesc = prometheus.NewDesc("troupe_disk_other_growth_bytes",
 		"Growth of all files on the file system other than this node's topics, in the same time.", nil, nil)
+	deletedBytesDesc = prometheus.NewDesc("troupe_disk_deleted_topics_bytes",
+		"Size of this node's logs of deleted topics, which a purge would free.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (spaceCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, desc := range []*prometheus.Desc{reserveDesc, ballastDesc, topicGrowthDesc, otherGrowthDesc} {
+	all := []*prometheus.Desc{reserveDesc, ballastDesc, topicGrowthDesc, otherGrowthDesc, deletedBytesDesc}
+	for _, desc := range all {
 		to <- desc
 	}
 }
@@ -87,6 +90,7 @@ func (c spaceCollector) Collect(to chan<- prometheus.Metric) {
 	gauge(reserveDesc, s.Reserve)
 	gauge(ballastDesc, s.Ballast)
 	gauge(otherGrowthDesc, filling.OtherBytes)
+	gauge(deletedBytesDesc, c.node.reporter.history.DeletedBytes())
 	if filling.Topic != "" {
 		gauge(topicGrowthDesc, filling.TopicBytes, filling.Topic)
 	}

@@ -141,7 +141,7 @@ func (r *reporter) hidesTopics(visible kafka.Visible) bool {
 // addDamage adds the damaged ranges of the open logs.
 func (r *reporter) addDamage(d *vitals.Disk, visible kafka.Visible) {
 	n := r.node
-	for t := range n.currentImage().Topics() {
+	for t := range n.currentImage().StoredTopics() {
 		for i := range int32(len(t.Partitions)) {
 			view, ok := n.stage.Published(message.PartitionAt(n.config.ID, t.PartitionID(i))).(logview.View)
 			if !ok || view.Bounds().Damaged == 0 {

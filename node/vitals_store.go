@@ -46,7 +46,7 @@ func (r *reporter) store(img *image.Image, visible kafka.Visible) *vitals.Store 
 		s.Failure = strings.ReplaceAll(errors.Join(causes...).Error(), "\n", "; ")
 		s.Failing = time.Since(since)
 	}
-	for t := range img.Topics() {
+	for t := range img.StoredTopics() {
 		for i := range t.Partitions {
 			if p := &t.Partitions[i]; p.Tier != nil && p.Leader == n.config.ID {
 				s.Bytes += p.Tier.Bytes

@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
@@ -15,9 +17,11 @@ const (
 	purgePause = 200 * time.Millisecond
 	// purgeWaitsMax is for how many pauses those files count as free space.
 	purgeWaitsMax = 50
+	// tinyBytes is the size on this disk below which a topic is purged before older ones.
+	tinyBytes = 1 << 20
 )
 
-// purger has deleted topics purged, the oldest first, while this node's disk is short of space.
+// purger has deleted topics purged while this node's disk is short of space.
 // That begins well before the disk refuses records.
 //
 //	SpaceShort, image ─▶ choosePurge ─▶ DeleteTopics ─▶ controller ─▶ pause ─▶ choosePurge
@@ -52,7 +56,7 @@ func (p *purger) check(c stage.Context, img *image.Image) {
 	c.Offload(cleanupCost, func() any { return choosePurge(files, img, leaving) })
 }
 
-// choosePurge chooses the oldest deleted topics whose files on this disk cover its shortfall.
+// choosePurge chooses deleted topics whose files on this disk cover its shortfall.
 func choosePurge(files vfs.FS, img *image.Image, leaving []*image.Topic) *purgeChosen {
 	chosen, freed := &purgeChosen{index: img.Index}, int64(0)
 	for _, t := range leaving {
@@ -62,17 +66,41 @@ func choosePurge(files vfs.FS, img *image.Image, leaving []*image.Topic) *purgeC
 		}
 	}
 	vfs.SpaceOf(files).Measure()
-	shortfall := vfs.SpaceOf(files).State().Shortfall()
+	var stored []sizedTopic
 	for t := range img.DeletedTopics() {
-		if freed >= shortfall {
-			break
-		}
 		if bytes := topicBytes(files, t); bytes > 0 {
-			chosen.topics = append(chosen.topics, t)
-			freed += bytes
+			stored = append(stored, sizedTopic{t, bytes})
 		}
 	}
+	chosen.topics = coverShortfall(stored, vfs.SpaceOf(files).State().Shortfall()-freed)
 	return chosen
+}
+
+// sizedTopic is a deleted topic with the size of its files on this disk.
+type sizedTopic struct {
+	topic *image.Topic
+	bytes int64
+}
+
+// coverShortfall returns the topics to purge: tiny ones first, and then the oldest. It spares those
+// that are not needed beside a later choice. all are in the order of their deletion.
+func coverShortfall(all []sizedTopic, shortfall int64) (topics []*image.Topic) {
+	slices.SortStableFunc(all, func(a, b sizedTopic) int {
+		return cmp.Compare(min(a.bytes/tinyBytes, 1), min(b.bytes/tinyBytes, 1))
+	})
+	count := 0
+	for ; count < len(all) && shortfall > 0; count++ {
+		shortfall -= all[count].bytes
+	}
+	for _, t := range slices.Backward(all[:count]) {
+		if shortfall+t.bytes <= 0 {
+			shortfall += t.bytes
+		} else {
+			topics = append(topics, t.topic)
+		}
+	}
+	slices.Reverse(topics)
+	return topics
 }
 
 // topicBytes returns the size of a topic's files, as far as they can be listed.

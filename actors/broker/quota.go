@@ -53,5 +53,11 @@ func (b *Broker) isBalanced(c stage.Context, id message.PartitionID) bool {
 		return false
 	}
 	t, p := b.image.Partition(id)
-	return p != nil && slices.Contains(p.Adding, c.Self().Node) && b.balanced[fmt.Sprintf("%s/%d", t.Name, id.Index)]
+	if p == nil || !slices.Contains(p.Adding, c.Self().Node) {
+		return false
+	}
+	// A deletion or an undelete during the move must not lift the throttle.
+	isListed := func(name string) bool { return b.balanced[fmt.Sprintf("%s/%d", name, id.Index)] }
+	wasListed := func(d message.Deletion) bool { return isListed(d.Name) || isListed(t.Alias(d.Name)) }
+	return isListed(t.Name) || slices.ContainsFunc(t.Deletions, wasListed)
 }

@@ -20,11 +20,13 @@ func (k *Controller) applyCommitted(c stage.Context, m *raftpb.Message) {
 			k.proposals[0].logRetention(c, e, k.image, k.opts.Static)
 			k.proposals[0].logPurges(c, e)
 		}
+		before := k.image
 		change, err := k.applyEntry(e)
 		if err != nil {
 			c.Fail(fmt.Errorf("controller: %w", err))
 		}
 		changes = append(changes, change)
+		k.appraiser.noteChange(c.Now(), before, k.image, change, k.leading)
 		k.logGrowth.add(len(e.GetData()))
 		k.becomingLeader = k.becomingLeader || k.isOwnFirstEntry(c, e)
 	}
@@ -38,6 +40,7 @@ func (k *Controller) applyCommitted(c stage.Context, m *raftpb.Message) {
 	k.saveState(c)
 	k.scheduleTick(c)
 	k.scheduleAging(c)
+	k.appraiser.schedule(c, k.image, k.opts.Static, k.leading)
 }
 
 // isOwnFirstEntry reports whether an entry is the empty one that begins this node's term as leader.
@@ -63,6 +66,7 @@ func (k *Controller) becomeLeader(c stage.Context) {
 	}
 	k.retryWaitingForLeader(c)
 	k.scheduleAging(c)
+	k.appraiser.schedule(c, k.image, k.opts.Static, k.leading)
 }
 
 // bootstrapCluster returns the records that create the cluster.

@@ -160,7 +160,8 @@ type Controller struct {
 	growCheckedIndex int64
 	repair           rackRepair
 	// aging is the message of the timer that runs for the deletion clock; nil if there is none.
-	aging *agingDue
+	aging     *agingDue
+	appraiser appraiser
 	// memberSeenAt has, while this node leads, the tick of the last message of each member.
 	memberSeenAt map[uint64]uint64
 	// requestedDirectories are the data directories with which nodes tried to register while there
@@ -201,7 +202,8 @@ type tick struct{}
 
 // New returns a controller that has yet to read its log.
 func New(o Options) *Controller {
-	return &Controller{opts: o.withDefaults(), image: image.Empty(), divergedFrom: message.NoNode, forwarded: map[stage.RequestID]request{},
+	return &Controller{opts: o.withDefaults(), image: image.Empty(), appraiser: newAppraiser(),
+		divergedFrom: message.NoNode, forwarded: map[stage.RequestID]request{},
 		sentSnapshots: map[stage.RequestID]uint64{}, peers: map[message.NodeID]*peer{}, requestedDirectories: map[message.NodeID]message.TopicID{}}
 }
 
@@ -232,6 +234,8 @@ func (k *Controller) Receive(c stage.Context) {
 		k.snapshotInstalled(c, m)
 	case *tick:
 		k.tick(c)
+	case *appraisalDue:
+		k.beginAppraisal(c)
 	case *agingDue:
 		k.ageDeleted(c, m)
 	case *campaign:
@@ -272,6 +276,10 @@ func (k *Controller) receiveRequest(c stage.Context, m any) {
 	if r, found := k.forwarded[c.Answers()]; found {
 		delete(k.forwarded, c.Answers())
 		k.handleForwardedReply(c, r, m)
+		return
+	}
+	if k.appraiser.receive(c) {
+		k.continueAppraisal(c)
 		return
 	}
 	if k.snapshotAnswered(c, m) || k.probeAnswered(c, m) {

@@ -59,19 +59,21 @@ func (p *proposal) logPurges(c stage.Context, e *raftpb.Entry) {
 	for _, t := range p.decision.Change.Removed {
 		if t.IsDeleted() {
 			c.Log().Info("deleted topic purged: it can no longer be undeleted",
-				"topic", t.Deletion().Name, "id", t.ID.String(), "reason", purgeReason(p.request.msg))
+				"topic", t.Deletion().Name, "id", t.ID.String(), "reason", p.purgeReason())
 		}
 	}
 }
 
-func purgeReason(request any) string {
-	switch m, isDeletion := request.(*message.DeleteTopics); {
-	case !isDeletion:
+func (p *proposal) purgeReason() string {
+	_, isAging := p.decision.Records[0].(*message.DeletionClockRecord)
+	switch m, isDeletion := p.request.msg.(*message.DeleteTopics); {
+	case isAging:
 		return setting.DeletedTopicRetention
+	case !isDeletion:
+		return setting.DeletedTopicPartitions
 	case m.Purge == message.PurgeForSpace:
 		return "disk space on " + m.By
-	case m.Purge == message.PurgeOnRequest:
+	default:
 		return "request of " + m.By
 	}
-	return setting.DeletedTopicPartitions
 }

@@ -5,7 +5,8 @@ import "testing"
 // The numbers are those of the released programs. A tag that is inserted, and not appended, would
 // change them.
 func TestEveryTagHasTheLevelOfItsRelease(t *testing.T) {
-	want := [...]closedLevel{{13, 37, 8}, {17, 59, 11}, {21, 81, 15}, {26, 96, 17}, {30, 120, 17}}
+	want := [...]closedLevel{{13, 37, 8}, {17, 59, 11}, {21, 81, 15}, {26, 96, 17}, {30, 120, 17},
+		{33, 127, 17}}
 	if closedLevels != want {
 		t.Fatalf("the last tags of the releases are %v, want %v", closedLevels, want)
 	}
@@ -25,6 +26,7 @@ func TestLevelsOfRecords(t *testing.T) {
 	}{
 		{&NodeIDsRecord{}, Level1},
 		{&ACLRecord{}, Level2},
+		{&IDNameRecord{}, Level7},
 		{&ProbationRecord{Probation: Probation{Reason: LinkCut}}, Level5},
 		{&ProbationRecord{Probation: Probation{Reason: FollowerSlow}}, Level6},
 		{&DelegationTokenRecord{}, Level2},

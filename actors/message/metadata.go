@@ -181,6 +181,7 @@ const (
 	tagMirrorWithReports
 	tagTopicName
 	tagDeletionClock
+	tagIDName
 )
 
 func (*ClusterRecord) metadataRecord() recordTag         { return tagCluster }

@@ -35,6 +35,12 @@ type TopicNameRecord struct {
 	Deletions []Deletion
 }
 
+// IDNameRecord ties a topic's id to a name. Under any other name, clients get another id for it.
+type IDNameRecord struct {
+	ID   TopicID
+	Name string
+}
+
 // DeletionClockRecord sets the clock by which deleted topics expire. The leaders of the quorum
 // advance it by their timers, so it never jumps, and stands still while the cluster is down.
 type DeletionClockRecord struct{ Millis int64 }
@@ -59,6 +65,12 @@ type TopicUndeleted struct {
 
 func (*TopicNameRecord) metadataRecord() recordTag     { return tagTopicName }
 func (*DeletionClockRecord) metadataRecord() recordTag { return tagDeletionClock }
+func (*IDNameRecord) metadataRecord() recordTag        { return tagIDName }
+
+func (r *IDNameRecord) fields(c *codec) {
+	c.id(&r.ID)
+	c.string(&r.Name)
+}
 
 func (r *TopicNameRecord) fields(c *codec) {
 	c.id(&r.ID)

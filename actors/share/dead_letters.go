@@ -69,7 +69,7 @@ func (l *letters) advance(c stage.Context, g *group, r *reader, s *store) {
 	}
 	l.writing = true
 	all := delivery.Letters{Group: g.name, Topic: r.topicName(), Partition: r.id.Index, Dead: state.Dead(lettersMax), BytesMax: to.bytesMax,
-		TopicID: r.id.Topic.String(), Now: c.Now().UnixMilli()}
+		TopicID: r.image.PublicID(r.id.Topic).String(), Now: c.Now().UnixMilli()}
 	write := func(b delivery.LetterBatch) {
 		s.whenSaved(func(c stage.Context) { l.write(c, g, r.partition, state, to, b) })
 	}

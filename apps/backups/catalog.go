@@ -103,7 +103,8 @@ func (c *creation) catalog(s *snapshot) (*backup.Catalog, error) {
 		}
 		byName[t.Name] = partitions
 		catalog.Topics = append(catalog.Topics,
-			backup.Topic{Name: t.Name, ID: t.ID, ReplicationFactor: t.ReplicationFactor, Configs: t.Configs, Partitions: partitions})
+			backup.Topic{Name: t.Name, ID: t.ID, OtherID: t.OtherID, ReplicationFactor: t.ReplicationFactor,
+				Configs: t.Configs, Partitions: partitions})
 	}
 	find := func(topic string, index int32) *backup.Partition {
 		if index < 0 || int(index) >= len(byName[topic]) {

@@ -139,7 +139,8 @@ type fetched struct {
 // delete the records below keep from then on.
 func (s *source) fetch(ctx context.Context, offset, keep int64, isolation int8, bytes int32) (f fetched, err error) {
 	q := fetch.Request{Wait: time.Second, Isolation: isolation, Partitions: []fetch.Partition{
-		{Topic: s.topic.Name, TopicID: s.id.Topic, Number: s.id.Index, Offset: offset, MaxBytes: bytes, LeaderEpoch: &s.LeaderEpoch}}}
+		{Topic: s.topic.Name, TopicID: cmp.Or(s.topic.OtherID, s.id.Topic), Number: s.id.Index, Offset: offset,
+			MaxBytes: bytes, LeaderEpoch: &s.LeaderEpoch}}}
 	if s.bounds.Held {
 		q.Rack = cut.HeldRack(s.token, keep)
 	}

@@ -71,7 +71,7 @@ func (c *Cutter) Take(ctx context.Context) (*mirroring.Cut, error) {
 		result.Topics[i].IsUnpaused = s.isUnpaused
 	}
 	for _, t := range s.leaderless {
-		result.Topics = append(result.Topics, mirroring.CutTopic{Name: t.Name, ID: t.ID, LacksLeader: true})
+		result.Topics = append(result.Topics, mirroring.CutTopic{Name: t.Name, ID: t.PublicID(), LacksLeader: true})
 	}
 	return result, nil
 }
@@ -92,7 +92,8 @@ func (c *Cutter) describe(s *snapshot, earlier map[string]cut.Bounds, began time
 			continue
 		}
 		if one.id.Index == 0 {
-			result.Topics = append(result.Topics, mirroring.CutTopic{Name: one.topic.Name, ID: one.topic.ID, IsCopy: one.topic.Mirrored})
+			result.Topics = append(result.Topics,
+				mirroring.CutTopic{Name: one.topic.Name, ID: one.topic.PublicID(), IsCopy: one.topic.Mirrored})
 		}
 		p := mirroring.CutPartition{Start: startOf(one, earlier[one.id.String()].Start), Stable: one.bounds.Stable, End: one.bounds.End}
 		if len(stored.streams[one.id])+len(stored.shares[one.id]) > 0 {

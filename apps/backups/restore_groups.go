@@ -102,7 +102,7 @@ func (r *restoration) findTopicIDs(ctx context.Context, groups []backup.Group) (
 			err := persist(ctx, r.Patience, func() error {
 				t, err := r.describe(ctx, o.Topic)
 				if err == nil {
-					ids[o.Topic] = topicIDs{r.catalog.Topic(o.Topic).ID, t.TopicID}
+					ids[o.Topic] = topicIDs{r.catalog.Topic(o.Topic).PublicID(), t.TopicID}
 				}
 				return err
 			})

@@ -162,7 +162,7 @@ func (r *restoration) planTopic(name string, saved *backup.Topic, finished bool)
 	t := &target{saved: saved, isBegun: begunWith > 0, row: len(r.result.Topics),
 		Topic: restoring.Topic{Name: name, From: saved.Name, ReplicationFactor: row.ReplicationFactor, Configs: r.topicSettings(name, saved)}}
 	if name == saved.Name {
-		t.ID = saved.ID
+		t.ID = saved.PublicID()
 	}
 	if name == saved.Name && len(r.Topics) > 0 && saved.Configs["nats.stream"]+saved.Configs["nats.subjects"] != "" {
 		r.warnf("%s is a stream: its mirrors go on at their own sequences, and its sources copy it from the start, so create both again", name)

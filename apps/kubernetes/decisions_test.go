@@ -42,6 +42,14 @@ func TestNextRestart(t *testing.T) {
 			r.outages[2].Partitions = []admin.StoppedPartition{{Partition: admin.Partition{Topic: "logs"}, Effect: effect}}
 		}
 	}
+	deleted := func(replicas ...int32) func(*rollout) {
+		return func(r *rollout) {
+			for node := range r.outages {
+				p := admin.Partition{Topic: "logs~0a", Replicas: replicas, ISR: replicas[:1]}
+				r.outages[node].Partitions = []admin.StoppedPartition{{Partition: p, Effect: admin.EffectNoLeader}}
+			}
+		}
+	}
 	for _, c := range []struct {
 		pods   string
 		change func(*rollout)
@@ -50,6 +58,8 @@ func TestNextRestart(t *testing.T) {
 	}{
 		{"new new new", nil, 0, ""},
 		{"old old old", nil, 1, "restarting t-2"},
+		{"old old old", deleted(2), 1, "restarting t-2"},
+		{"old old old", deleted(2, 1), 0, "logs~0a/0, which has replicas out of sync"},
 		{"old old new-just", nil, 0, "t-2 has only just"},
 		{"old old new-crashed", nil, 0, "t-2 is not ready"},
 		{"new-crashed old old", nil, 0, "t-0 is not ready"},

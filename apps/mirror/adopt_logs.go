@@ -67,7 +67,7 @@ func (d *adopter) recordedFacts(ctx context.Context, t *topic, local *image.Topi
 	if err != nil {
 		return nil, err
 	}
-	isOurs := takeover.SourceID == local.ID
+	isOurs := takeover.SourceID == local.PublicID()
 	settings := img.TopicConfig(local, img.Layers(d.link.node.ID, d.link.node.Static))
 	all := make([]rejoin.Facts, len(local.Partitions))
 	for i, p := range local.Partitions {

@@ -113,7 +113,7 @@ func isGoneAt(source *listing, t *image.Topic) bool {
 
 func (s *resetSync) deleteCopy(ctx context.Context, t *image.Topic) error {
 	q := kmsg.NewPtrDeleteTopicsRequest()
-	q.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: t.ID}}
+	q.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: t.PublicID()}}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	r, err := q.RequestWith(ctx, s.link.local.kafka.SeedBrokers()[0])

@@ -227,7 +227,7 @@ func (l *link) markedCopies(ctx context.Context, groups []string, failed map[str
 				failed[g.Group] = err
 			}
 			for _, t := range g.Topics {
-				if known := l.node.Image().TopicByID(t.TopicID); known != nil {
+				if known := l.node.Image().TopicByPublicID(t.TopicID); known != nil {
 					t.Topic = known.Name
 				}
 				for _, p := range t.Partitions {

@@ -184,7 +184,8 @@ func (s *groupSync) plan(img *image.Image, m *image.Mirror, offsets map[groupPar
 		if !known {
 			continue
 		}
-		change := offsetChange{key, position{min(at.offset, end), backups.RebindCheckpoint(at.metadata, t.Mirror.SourceID, t.ID)}, -1}
+		metadata := backups.RebindCheckpoint(at.metadata, t.Mirror.SourceID, t.PublicID())
+		change := offsetChange{key, position{min(at.offset, end), metadata}, -1}
 		s.topicIDs[t.Name] = t.ID
 		before, isCopied := s.copied[key]
 		if isCopied {

@@ -207,7 +207,7 @@ func (l *link) commit(ctx context.Context, changes []offsetChange, read map[grou
 			if t := img.Topic(c.topic); t == nil {
 				return done, kerr.UnknownTopicOrPartition
 			} else if i == 0 || c.topic != some[i-1].topic {
-				q.Topics = append(q.Topics, kmsg.OffsetCommitRequestTopic{Topic: t.Name, TopicID: t.ID})
+				q.Topics = append(q.Topics, kmsg.OffsetCommitRequestTopic{Topic: t.Name, TopicID: t.PublicID()})
 			}
 			p, t := kmsg.NewOffsetCommitRequestTopicPartition(), &q.Topics[len(q.Topics)-1]
 			p.Partition = c.index

@@ -188,6 +188,10 @@ func drawBalancePlan(out io.Writer, plan *admin.BalancePlan, withMoves bool) err
 	if len(plan.Pinned) > 0 {
 		printEscaped(out, "these topics stay, since a move would stop writes with acks=all: %s\n"+
 			"lower their min.insync.replicas to their number of replicas, or give them more replicas\n", strings.Join(plan.Pinned, ", "))
+	} else if !plan.IsEven && len(plan.Full) > 0 {
+		for _, id := range plan.Full {
+			fmt.Fprintf(out, "node %d gets no replicas, since less than a tenth of its disk is free\n", id)
+		}
 	} else if !plan.IsEven {
 		fmt.Fprintln(out, "racks, free space or large partitions keep the nodes from being even")
 	}

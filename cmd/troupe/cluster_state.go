@@ -27,14 +27,14 @@ type clusterState struct {
 	Level           int16              `json:"feature_level"`
 }
 
-// summarize counts the partitions of a cluster.
+// summarize counts the partitions of a cluster. Deleted topics count only among moves and troubles.
 func summarize(c *admin.Cluster, short []admin.ShortTopic) *clusterState {
 	p := &clusterState{
 		Cluster: c.ID, Controller: c.Controller, Term: c.Term, Nodes: c.Nodes, Partitions: len(c.Partitions),
 		Troubled: []admin.Partition{}, Short: append([]admin.ShortTopic{}, short...), NoMajority: c.NoMajority, Level: c.Level,
 	}
-	for i, s := range c.Partitions {
-		if i == 0 || s.Topic != c.Partitions[i-1].Topic {
+	for i, s := range c.StoredPartitions() {
+		if !s.IsDeleted() && (i == 0 || s.Topic != c.Partitions[i-1].Topic) {
 			p.Topics++
 		}
 		if s.Moving() {

@@ -48,6 +48,9 @@ func newPartitionList() *cobra.Command {
 				if list.Stale {
 					fmt.Fprintln(c.ErrOrStderr(), "troupe: there is no controller, so the list may be out of date: see 'troupe cluster status'")
 				}
+				if troubled || moving {
+					list.Partitions = append(list.Partitions, list.Deleted...)
+				}
 				all := slices.DeleteFunc(list.Partitions, func(s admin.Partition) bool {
 					return !wanted(s.Topic, s.Partition) || troubled && !isTroubled(s) || moving && !s.Moving() || explicit && !s.Explicit
 				})

@@ -9,9 +9,11 @@ import (
 const (
 	// DeletedTopicsTag of DescribeCluster carries a DeletedQuery, and its DeletedReply.
 	DeletedTopicsTag = 10_600
-	// WithDeletedTag asks Metadata and ListPartitionReassignments, when they list all topics, for the
-	// deleted ones too. These appear under their aliases.
+	// WithDeletedTag asks Metadata, ListPartitionReassignments and DescribeLogDirs, when they list all
+	// topics, for the deleted ones too. These appear under their aliases.
 	WithDeletedTag = 10_003
+	// StoredIDTag of a topic in Metadata has the id of its files and stored state, if that differs.
+	StoredIDTag = 10_004
 	// PurgeTag makes a DeleteTopics final. The request may then name deleted topics by their aliases.
 	PurgeTag = 10_000
 )
@@ -79,6 +81,10 @@ type DeletedTopic struct {
 	Left time.Duration `json:"left"`
 	// Leaders has a node for each partition, or -1.
 	Leaders []int32 `json:"leaders"`
+	// Alias is its name in lists of replicas, and Settings are its minimums of in-sync replicas and
+	// racks. Release 0.6 reports neither.
+	Alias    string            `json:"alias,omitempty"`
+	Settings map[string]string `json:"settings,omitempty"`
 }
 
 // DeletedLog is a partition of a deleted topic.

@@ -47,6 +47,9 @@ func (f filling) growth() vitals.Filling {
 	}
 	for name, bytes := range f.latest.topics {
 		g.LogBytes += bytes
+		if name == deletedTopics { // a deletion is no growth
+			continue
+		}
 		if grown := bytes - f.baseline.topics[name]; grown > g.TopicBytes || (grown == g.TopicBytes && name < g.Topic) {
 			g.Topic = name
 			g.TopicBytes = grown
@@ -62,4 +65,11 @@ func (h *History) Filling() vitals.Filling {
 	f := h.filling
 	h.mu.Unlock()
 	return f.growth()
+}
+
+// DeletedBytes returns the size of this node's logs of deleted topics at the last measurement.
+func (h *History) DeletedBytes() int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.filling.latest.topics[deletedTopics]
 }

@@ -16,6 +16,8 @@ const (
 	listingsMax = 1000
 	// partitionsPerStep is the number of partitions for which the next measurement is a step later.
 	partitionsPerStep = 500
+	// deletedTopics stands for all of them among the names of topics.
+	deletedTopics = "~"
 )
 
 // closedSizes has the sizes of closed logs, by topic and partition; -1 for other partitions. It
@@ -53,10 +55,12 @@ func (m *sizeMeter) measure(img *image.Image) int64 {
 	closed, total := make(closedSizes, len(m.closed)), int64(0)
 	m.listings = 0
 	topics := map[string]int64{}
-	for t := range img.Topics() {
+	for t := range img.StoredTopics() {
 		bytes, sizes := m.measureTopic(t)
 		total += bytes
-		if bytes > 0 {
+		if t.IsDeleted() {
+			topics[deletedTopics] += bytes
+		} else if bytes > 0 {
 			topics[t.Name] = bytes
 		}
 		if sizes != nil {
@@ -69,7 +73,7 @@ func (m *sizeMeter) measure(img *image.Image) int64 {
 	}
 	m.total = total
 	m.topics = topics
-	m.skips = min(img.PartitionCount()/partitionsPerStep, int(pauseMax/step))
+	m.skips = min((img.PartitionCount()+img.DeletedPartitionCount())/partitionsPerStep, int(pauseMax/step))
 	return total
 }
 

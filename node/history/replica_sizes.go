@@ -6,10 +6,10 @@ import (
 )
 
 // replicaSizes returns the sizes of this node's replicas of the wanted topics, and opens no log.
-// closed has the sizes that the meter has found for closed logs.
+// Deleted topics have their aliases. closed has the sizes that the meter has found for closed logs.
 func (s *Sources) replicaSizes(img *image.Image, closed closedSizes, wanted func(topic string) bool) map[string][]vitals.ReplicaSize {
 	all, listings := map[string][]vitals.ReplicaSize{}, 0
-	for t := range img.Topics() {
+	for t := range img.StoredTopics() {
 		if !wanted(t.Name) {
 			continue
 		}

@@ -125,9 +125,9 @@ func IsTiered(img *image.Image, t *image.Topic, layers setting.Layers) bool {
 func (s *Sources) replicaTiers(img *image.Image, closed closedSizes, waiting map[message.PartitionID]waitingUpload,
 	wanted func(topic string) bool) map[string][]vitals.ReplicaTiers {
 	all, layers := map[string][]vitals.ReplicaTiers{}, img.Layers(s.Stage.Node(), s.Static)
-	isWanted := func(name string) bool { return IsTiered(img, img.Topic(name), layers) && wanted(name) }
+	isWanted := func(name string) bool { return IsTiered(img, img.TopicOrAlias(name), layers) && wanted(name) }
 	for name, sizes := range s.replicaSizes(img, closed, isWanted) {
-		t := img.Topic(name)
+		t := img.TopicOrAlias(name)
 		for _, size := range sizes {
 			p := &t.Partitions[size.Partition]
 			all[name] = append(all[name], vitals.ReplicaTiers{Partition: size.Partition, Leads: p.Leader == s.Stage.Node(), Local: size.Bytes,

@@ -12,6 +12,7 @@
 package backup
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -67,7 +68,12 @@ type Topic struct {
 	Configs           map[string]string `json:"configs,omitempty"`
 	// Partitions are by index.
 	Partitions []Partition `json:"partitions"`
+	// OtherID is the id that clients knew if that differs from ID, and else zero.
+	OtherID ids.TopicID `json:"other_id,omitzero"`
 }
+
+// PublicID returns the id that clients knew.
+func (t *Topic) PublicID() ids.TopicID { return cmp.Or(t.OtherID, t.ID) }
 
 // Partition is a partition's log up to the cut.
 type Partition struct {

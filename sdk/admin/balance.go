@@ -80,7 +80,7 @@ func (c *Client) CancelBalance(ctx context.Context) error {
 		return err
 	}
 	var cancelled []Move
-	for _, s := range state.Partitions {
+	for _, s := range state.StoredPartitions() {
 		if state.isThrottled(s) {
 			cancelled = append(cancelled, Move{Topic: s.Topic, Partition: s.Partition})
 		}

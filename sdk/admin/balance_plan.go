@@ -38,6 +38,8 @@ type BalancePlan struct {
 	// Pinned are the topics whose replicas would have to move and stay, because they are fewer than
 	// min.insync.replicas. A new replica would stop writes with acks=all until it is in sync.
 	Pinned []string `json:"pinned,omitempty"`
+	// Full are the nodes that get no replicas, because less than a tenth of their disk is free.
+	Full []int32 `json:"full,omitempty"`
 	// Unsettled is the reason why no move can start now; empty if moves can start.
 	Unsettled string `json:"unsettled,omitempty"`
 }
@@ -114,7 +116,7 @@ func (c *Client) planBalance(ctx context.Context, state *balanceState, options B
 		}
 		input.Nodes = append(input.Nodes, balance.Node{ID: id, Room: loads.roomOn(id)})
 	}
-	for _, s := range state.Partitions {
+	for _, s := range state.movablePartitions() {
 		traffic := loads.traffic[s.key()]
 		p := balance.Partition{Topic: s.Topic, Replicas: s.plannedFrom(), Leader: s.Leader, Bytes: loads.bytesOf(s), Cost: loads.tailOn(s.Leader, s),
 			Written: traffic.SteadyWritten, Read: traffic.SteadyRead}
@@ -162,7 +164,7 @@ func (c *Client) planWithoutStalls(ctx context.Context, state *balanceState, inp
 	if len(pinned) == 0 {
 		return plan, nil
 	}
-	for i, s := range state.Partitions {
+	for i, s := range state.movablePartitions() {
 		p := &input.Partitions[i]
 		p.IsPinned = len(p.Replicas) < minISR[s.Topic]
 	}
@@ -198,7 +200,7 @@ func (l *partitionLoads) checkComplete(node int32) error {
 	return nil
 }
 
-// newBalancePlan plans for input, whose partitions are those of state.
+// newBalancePlan plans for input, whose partitions are the movable ones of state.
 func newBalancePlan(state *balanceState, input balance.Cluster, throttle int64) *BalancePlan {
 	planned := balance.New(input)
 	plan := &BalancePlan{Nodes: []NodeBalance{}, Moves: []BalanceMove{}, Throttle: throttle, IsEven: planned.IsEven}
@@ -208,9 +210,14 @@ func newBalancePlan(state *balanceState, input balance.Cluster, throttle int64) 
 	for i, n := range input.Nodes {
 		plan.Nodes = append(plan.Nodes, NodeBalance{n.ID, input.Racks[n.ID], loadOf(planned.Before[i]), loadOf(planned.After[i])})
 	}
-	copied, most := map[int32]int64{}, int64(0)
+	for _, n := range input.Nodes {
+		if n.Room <= 0 {
+			plan.Full = append(plan.Full, n.ID)
+		}
+	}
+	copied, most, partitions := map[int32]int64{}, int64(0), state.movablePartitions()
 	for _, m := range planned.Moves {
-		s, p := &state.Partitions[m.Partition], &input.Partitions[m.Partition]
+		s, p := &partitions[m.Partition], &input.Partitions[m.Partition]
 		move := BalanceMove{Move: Move{s.Topic, s.Partition, m.Replicas}, From: p.Replicas}
 		for _, id := range move.added() {
 			move.Bytes += p.Cost

@@ -176,20 +176,46 @@ func (p *Cluster) takingReplicas() (ids []int32) {
 	return ids
 }
 
-// partition returns a partition; nil if it does not exist.
+// partition returns a partition, by its alias if it is deleted; nil if it does not exist.
 func (p *Cluster) partition(key partitionRef) *Partition {
-	at, found := slices.BinarySearchFunc(p.Partitions, key, func(s Partition, key partitionRef) int {
+	among := p.Partitions
+	if protocol.IsAlias(key.topic) {
+		among = p.deleted
+	}
+	at, found := slices.BinarySearchFunc(among, key, func(s Partition, key partitionRef) int {
 		return cmp.Or(cmp.Compare(s.Topic, key.topic), cmp.Compare(s.Partition, key.index))
 	})
 	if !found {
 		return nil
 	}
-	return &p.Partitions[at]
+	return &among[at]
 }
 
 // isThrottled reports whether a partition is moving under the throttle of a balance.
 func (state *balanceState) isThrottled(s Partition) bool {
-	return !s.Repairing && slices.ContainsFunc(s.Adding, func(id int32) bool { return slices.Contains(state.throttles[id].partitions, s.Name()) })
+	namesIt := func(entry string) bool { return state.names(entry, s) }
+	return !s.Repairing && slices.ContainsFunc(s.Adding, func(id int32) bool {
+		return slices.ContainsFunc(state.throttles[id].partitions, namesIt)
+	})
+}
+
+// names reports whether an entry of a throttle stands for a partition. The topic may have been
+// deleted or undeleted since the entry was written.
+func (state *balanceState) names(entry string, s Partition) bool {
+	topic, number, _ := strings.Cut(entry, "/")
+	if number != strconv.Itoa(int(s.Partition)) {
+		return false
+	}
+	_, id, isAlias := protocol.SplitAlias(topic)
+	name, _, _ := protocol.SplitAlias(s.Topic)
+	return topic == s.Topic || topic == name || (isAlias && id == uuidText(state.storedIDs[s.Topic]))
+}
+
+// movablePartitions returns the partitions that a plan counts. A deleted one without a leader is
+// left to its purge, since it would hold up every balance until then.
+func (state *balanceState) movablePartitions() []Partition {
+	isLost := func(s Partition) bool { return s.IsDeleted() && s.Leaderless() }
+	return slices.DeleteFunc(slices.Clone(state.StoredPartitions()), isLost)
 }
 
 // unsettled returns why no move should start; empty if they may. isOwn reports whether a move in
@@ -203,7 +229,7 @@ func (state *balanceState) unsettled(isOwn func(Partition) bool) string {
 			return fmt.Sprintf("node %d is on probation", m.ID)
 		}
 	}
-	for _, s := range state.Partitions {
+	for _, s := range state.movablePartitions() {
 		switch {
 		case s.Leaderless():
 			return s.Name() + " has no leader"

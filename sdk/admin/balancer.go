@@ -132,6 +132,7 @@ func (b *balancer) step(ctx context.Context) (isDone bool, err error) {
 	if b.options.Throttle > 0 {
 		state.throttle = b.options.Throttle
 	}
+	b.followDeletions(state)
 	b.adoptMoves(state)
 	unelected := b.endMoves(state)
 	unsettled := state.unsettled(func(s Partition) bool { return b.running[s.key()].Replicas != nil })
@@ -214,9 +215,23 @@ func (b *balancer) queueGiven(state *balanceState) (isDone bool, err error) {
 	return len(b.waiting) == 0, nil
 }
 
+// followDeletions keeps the running moves whose topics were deleted, under their aliases.
+func (b *balancer) followDeletions(state *balanceState) {
+	for _, s := range state.deleted {
+		name, _, _ := protocol.SplitAlias(s.Topic)
+		key := partitionRef{name, s.Partition}
+		m, isRunning := b.running[key]
+		if live := state.partition(key); isRunning && state.isThrottled(s) && (live == nil || !live.Moving()) {
+			delete(b.running, key)
+			m.Topic = s.Topic
+			b.running[s.key()] = m
+		}
+	}
+}
+
 // adoptMoves takes over the moves that an earlier balance has started.
 func (b *balancer) adoptMoves(state *balanceState) {
-	for _, s := range state.Partitions {
+	for _, s := range state.StoredPartitions() {
 		if _, known := b.running[s.key()]; known || !state.isThrottled(s) {
 			continue
 		}

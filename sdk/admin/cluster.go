@@ -24,10 +24,12 @@ type Cluster struct {
 	// The rest of the state is out of date then.
 	NoMajority string      `json:"no_majority,omitempty"`
 	Nodes      []Node      `json:"nodes"`      // by ID
-	Partitions []Partition `json:"partitions"` // by topic and number
+	Partitions []Partition `json:"partitions"` // by topic and number; see StoredPartitions
 
 	// deleted are the partitions of deleted topics.
 	deleted []Partition
+	// storedIDs has by topic the id that is in its alias after a deletion.
+	storedIDs map[string][16]byte
 }
 
 // Node is the state of one node.
@@ -92,12 +94,12 @@ func (c *Client) DescribeCluster(ctx context.Context) (*Cluster, error) {
 		}
 		p.Nodes = append(p.Nodes, m)
 	}
-	p.Partitions, err = allPartitions(ctx, from)
+	list, err := allPartitions(ctx, from)
 	if err != nil {
 		return nil, err
 	}
-	p.deleted = slices.DeleteFunc(slices.Clone(p.Partitions), func(s Partition) bool { return !s.isDeleted() })
-	p.Partitions = slices.DeleteFunc(p.Partitions, Partition.isDeleted)
+	p.Partitions, p.deleted = splitDeleted(list.Partitions)
+	p.storedIDs = list.storedIDs
 	p.count()
 	if err := p.loadQuorum(ctx, from); err != nil {
 		return nil, err
@@ -108,6 +110,16 @@ func (c *Client) DescribeCluster(ctx context.Context) (*Cluster, error) {
 	p.loadCordoned(ctx, c.kafka)
 	p.loadLevels(ctx, c.kafka, cluster)
 	return p, nil
+}
+
+// StoredPartitions returns Partitions, followed by those of deleted topics. Those take space and
+// need their replicas until they are purged, so any question about replicas or disks starts here.
+// The caller must not change the result.
+func (p *Cluster) StoredPartitions() []Partition {
+	if len(p.deleted) == 0 {
+		return p.Partitions
+	}
+	return slices.Concat(p.Partitions, p.deleted)
 }
 
 // Node returns the node with an ID, nil if there is none.
@@ -129,8 +141,8 @@ func (p *Cluster) findOrAddNode(id int32) *Node {
 
 // count sums up the partitions for each node.
 func (p *Cluster) count() {
-	for _, s := range p.Partitions {
-		if !s.Leaderless() {
+	for _, s := range p.StoredPartitions() {
+		if !s.Leaderless() && !s.IsDeleted() {
 			p.findOrAddNode(s.Leader).Leads++
 		}
 		for _, n := range s.Replicas {
@@ -138,13 +150,6 @@ func (p *Cluster) count() {
 		}
 		for _, n := range s.OutOfSync() {
 			p.findOrAddNode(n).OutOfSync++
-		}
-	}
-	for _, s := range p.deleted {
-		for _, n := range s.Replicas {
-			if m := p.Node(n); m != nil {
-				m.Replicas++
-			}
 		}
 	}
 	slices.SortFunc(p.Nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
@@ -25,9 +26,11 @@ type nodeDisks struct {
 	free int64
 }
 
-// logDirsRequest asks for the replicas of partitions, or for all if there are none.
+// logDirsRequest asks for the replicas of partitions, or for all if there are none. All include
+// those of deleted topics.
 func logDirsRequest(partitions []partitionRef) *kmsg.DescribeLogDirsRequest {
 	q := kmsg.NewPtrDescribeLogDirsRequest()
+	q.UnknownTags.Set(protocol.WithDeletedTag, nil)
 	for topic, indexes := range indexesByTopic(partitions) {
 		q.Topics = append(q.Topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: indexes})
 	}

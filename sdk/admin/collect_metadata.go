@@ -28,6 +28,8 @@ type metadata struct {
 	byName   map[string]*Topic
 	topicIDs map[string][16]byte
 	names    map[[16]byte]string
+	// storedIDs are the ids of files and stored state. They differ after an undelete under a new name.
+	storedIDs map[string][16]byte
 }
 
 // metadataRequest asks for topics, or for all if none is named. It creates none.
@@ -43,6 +45,7 @@ func metadataRequest(topics ...string) *kmsg.MetadataRequest {
 
 func metadataIn(r *kmsg.MetadataResponse) metadata {
 	m := metadata{addresses: map[int32]string{}, byName: map[string]*Topic{}, topicIDs: map[string][16]byte{}, names: map[[16]byte]string{}}
+	m.storedIDs = map[string][16]byte{}
 	for _, b := range r.Brokers {
 		m.addresses[b.NodeID] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
 	}
@@ -52,6 +55,10 @@ func metadataIn(r *kmsg.MetadataResponse) metadata {
 		m.byName[t.Name] = t
 		m.topicIDs[t.Name] = t.ID
 		m.names[t.ID] = t.Name
+		m.storedIDs[t.Name] = t.ID
+		if id, _ := protocol.Field(&r.Topics[i].UnknownTags, protocol.StoredIDTag); len(id) == len(t.ID) {
+			m.storedIDs[t.Name] = [16]byte(id)
+		}
 	}
 	return m
 }

@@ -31,6 +31,7 @@ type DeletedTopic struct {
 	Bytes   int64 `json:"bytes"`
 
 	leaders []int32
+	alias   string
 }
 
 // DeletedOptions are the options of [Client.DeletedTopics].
@@ -89,7 +90,7 @@ func (c *Client) DeletedTopics(ctx context.Context, options DeletedOptions) ([]D
 	for _, t := range reply.Topics {
 		all = append(all, DeletedTopic{Name: t.Name, ID: t.ID, Partitions: len(t.Leaders), DeletedAt: t.DeletedAt,
 			DeletedBy: t.DeletedBy, PurgeAt: now.Add(t.Left).Truncate(time.Second), Records: -1, Bytes: -1,
-			leaders: t.Leaders})
+			leaders: t.Leaders, alias: t.Alias})
 	}
 	if options.Sizes {
 		logs := measureDeleted(ctx, c, filter, all...)
@@ -156,7 +157,8 @@ var (
 func (c *Client) FindDeletedTopic(ctx context.Context, name, id string) (DeletedTopic, error) {
 	all, err := c.DeletedTopics(ctx, DeletedOptions{Name: name, Sizes: true})
 	all = slices.DeleteFunc(all, func(t DeletedTopic) bool {
-		return t.Name != name || (id != "" && !strings.EqualFold(t.ID, id))
+		_, storedID, _ := protocol.SplitAlias(t.alias) // logs and findings have this one
+		return t.Name != name || (id != "" && !strings.EqualFold(t.ID, id) && !strings.EqualFold(storedID, id))
 	})
 	switch {
 	case err != nil:

@@ -20,8 +20,12 @@ func (f *clusterFacts) checkInodes(id int32, d vitals.Disk) []Finding {
 	found := Finding{Kind: FindingDiskFilling, Severity: SeverityWarning, Nodes: []int32{id},
 		Summary:  fmt.Sprintf("The disk of node %d is nearly out of inodes.", id),
 		Evidence: []string{fmt.Sprintf("%d of %d inodes are free at %s.", d.FreeInodes, d.Inodes, d.Path)},
-		Remedy: "Find what has many files on that file system (du --inodes -x). Delete other programs' files or " +
-			"unused topics, or enlarge it. A larger segment.bytes or segment.ms makes fewer files."}
+		Remedy: "Find what has many files on that file system (du --inodes -x). Delete other programs' files, " +
+			"delete unused topics with --purge, or enlarge it. A larger segment.bytes or segment.ms makes fewer files."}
+	if deleted, _ := f.deletedOn(id); len(deleted) > 0 {
+		found.Evidence = append(found.Evidence, fmt.Sprintf("%s files there until a purge: see 'troupe topic list --deleted'.",
+			countWithVerb(len(deleted), "deleted topic", "keeps", "keep")))
+	}
 	switch {
 	case isOutOfInodes(d):
 		found.Kind = FindingDiskFull

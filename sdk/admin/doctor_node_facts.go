@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/panics"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // nodeFacts is what a diagnosis knows from one node.
@@ -118,9 +119,30 @@ func (n *nodeFacts) loadDirs(ctx context.Context, to kmsg.Requestor) error {
 	return err
 }
 
-// gatherTopicSettings returns the settings of all topics from the first node that answers. With an
-// error it may return some.
+// gatherTopicSettings returns the settings of all topics. With an error it may return some. Deleted
+// topics have only their minimums of in-sync replicas, as far as those are reported.
 func (c *Client) gatherTopicSettings(ctx context.Context, p *Cluster) (map[string]settingMap, error) {
+	all, err := c.gatherLiveSettings(ctx, p)
+	if len(p.deleted) == 0 || p.Controller < 0 {
+		return all, err
+	}
+	if all == nil {
+		all = map[string]settingMap{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	// After an error, one replica counts as enough.
+	reply, _ := askAboutDeleted(ctx, c.kafka, protocol.DeletedQuery{List: &protocol.DeletedFilter{}})
+	for _, t := range reply.Topics {
+		if t.Settings != nil {
+			all[t.Alias] = t.Settings
+		}
+	}
+	return all, err
+}
+
+// gatherLiveSettings asks the first node that answers about the topics that are not deleted.
+func (c *Client) gatherLiveSettings(ctx context.Context, p *Cluster) (map[string]settingMap, error) {
 	topics := partitionSet(p.Partitions).topics()
 	if len(topics) == 0 {
 		return nil, nil

@@ -13,12 +13,16 @@ type partitionRisks struct {
 	leaderless, belowMin, belowRacks, atMin, others partitionSet
 	// unknown are those whose settings the user may not describe.
 	unknown partitionSet
+	// deleted has the partitions of deleted topics, which refuse no client.
+	deleted partitionSet
 }
 
 func (f *clusterFacts) risksOf(set partitionSet) (r partitionRisks) {
 	model := newLossModel(f.Cluster, f.topics)
 	for _, s := range set {
 		switch needed := f.topics[s.Topic].minISROf(s); {
+		case s.IsDeleted():
+			r.deleted = append(r.deleted, s)
 		case s.Leaderless():
 			r.leaderless = append(r.leaderless, s)
 		case len(s.ISR) < needed:
@@ -48,11 +52,19 @@ func (r partitionRisks) evidence() (lines []string) {
 	add(r.atMin, "stops", "stop", " at the next failure")
 	add(r.others, "lacks", "lack", " an in-sync replica, but can tolerate another failure")
 	add(r.unknown, "lacks", "lack", " an in-sync replica, and min.insync.replicas could not be read")
+	add(r.deleted, "of a deleted topic lacks", "of deleted topics lack", " an in-sync replica, which an undelete may need")
 	return lines
 }
 
+// livePartitionsWhere is partitionsWhere without deleted topics. It is for advice on the settings
+// and the placement of topics.
+func (f *clusterFacts) livePartitionsWhere(is func(Partition) bool) partitionSet {
+	return f.partitionsWhere(func(s Partition) bool { return !s.IsDeleted() && is(s) })
+}
+
+// partitionsWhere selects among all stored partitions.
 func (f *clusterFacts) partitionsWhere(is func(Partition) bool) (set partitionSet) {
-	for _, s := range f.Partitions {
+	for _, s := range f.StoredPartitions() {
 		if is(s) {
 			set = append(set, s)
 		}
@@ -63,14 +75,17 @@ func (f *clusterFacts) partitionsWhere(is func(Partition) bool) (set partitionSe
 // checkLeaders finds partitions without a leader whose nodes are all well.
 func (f *clusterFacts) checkLeaders() []Finding {
 	set := f.partitionsWhere(func(s Partition) bool { return s.Leaderless() && !slices.ContainsFunc(s.Replicas, f.isImpaired) })
+	set, deleted := splitDeleted(set)
 	if len(set) == 0 {
-		return nil
+		return f.deletedWithoutLeader(deleted)
 	}
-	return []Finding{{Kind: FindingNoLeader, Severity: SeverityCritical, Topics: set.topics(),
+	first := set[:min(len(set), partitionsPerCommand)]
+	return append(f.deletedWithoutLeader(deleted), Finding{
+		Kind: FindingNoLeader, Severity: SeverityCritical, Topics: set.topics(),
 		Summary:  set.sentence("has no leader", "have no leader"),
 		Evidence: []string{"The nodes run, but no replica is certain to have all acknowledged records."},
 		Remedy:   "Restore lost files first if you have them (docs/operate/restore.md). Then elect a replica; records that it lacks are lost:",
-		Commands: []string{f.command("partition elect", set[:min(len(set), partitionsPerCommand)].names(), "--unclean")}}}
+		Commands: []string{f.command("partition elect", first.names(), "--unclean")}})
 }
 
 // checkISR finds replicas that are out of sync on nodes that are well. They share one finding,
@@ -110,6 +125,9 @@ func (f *clusterFacts) checkISR() []Finding {
 	}
 	found.Summary = fmt.Sprintf("Replicas on %s are out of sync%s.", nodesInWords(nodes), consequence)
 	found.Commands = []string{f.command("explain topic", []string{worst[0].Topic})}
+	if worst[0].IsDeleted() {
+		found.Commands = []string{f.command("partition list", nil, "--troubled")}
+	}
 	return []Finding{found}
 }
 

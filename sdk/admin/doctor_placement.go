@@ -137,7 +137,7 @@ func (f *clusterFacts) configuredReplicas(topic string) int {
 // for more.
 func (f *clusterFacts) checkReplicaCounts() (findings []Finding) {
 	p := f.newPlacement()
-	single := f.partitionsWhere(func(s Partition) bool {
+	single := f.livePartitionsWhere(func(s Partition) bool {
 		return len(s.Replicas) == 1 && len(p.load) > 1 && f.isAtRest(s) && p.grow(s, min(max(3, f.configuredReplicas(s.Topic)), len(p.load)))
 	})
 	if topics := single.topics(); len(topics) > 0 {
@@ -148,7 +148,7 @@ func (f *clusterFacts) checkReplicaCounts() (findings []Finding) {
 	}
 	p.moves = nil
 	var evidence []string
-	short := f.partitionsWhere(func(s Partition) bool {
+	short := f.livePartitionsWhere(func(s Partition) bool {
 		configured := f.configuredReplicas(s.Topic)
 		count := min(configured, len(p.load))
 		if len(s.Replicas) == 1 || len(s.Replicas) >= count || f.needsAllReplicas(s) || !f.isAtRest(s) || !p.grow(s, count) {
@@ -172,7 +172,7 @@ func (f *clusterFacts) needsAllReplicas(s Partition) bool {
 
 // checkSpareReplicas finds topics whose min.insync.replicas allows no replica to fail.
 func (f *clusterFacts) checkSpareReplicas() []Finding {
-	set := f.partitionsWhere(func(s Partition) bool { return f.needsAllReplicas(s) && f.isAtRest(s) })
+	set := f.livePartitionsWhere(func(s Partition) bool { return f.needsAllReplicas(s) && f.isAtRest(s) })
 	if len(set) == 0 {
 		return nil
 	}

@@ -175,7 +175,7 @@ func (c rackChecks) withRelease(found Finding, set partitionSet) Finding {
 // checkUnmetMinRacks finds partitions whose replicas are in fewer racks than min.insync.racks.
 func (c rackChecks) checkUnmetMinRacks() []Finding {
 	f := c.facts
-	set := f.partitionsWhere(func(s Partition) bool {
+	set := f.livePartitionsWhere(func(s Partition) bool {
 		isGone := func(id int32) bool { return f.Node(id) == nil || f.Node(id).State == Gone }
 		return !c.model.spansEnoughRacks(s, s.originReplicas()) && !c.model.spansEnoughRacks(s, s.ISR) && !slices.ContainsFunc(s.Replicas, isGone)
 	})
@@ -204,7 +204,7 @@ func (c rackChecks) checkSpareRack() []Finding {
 		return nil
 	}
 	hasThreeRacks := len(c.model.namedRacks()) > 2
-	set := f.partitionsWhere(func(s Partition) bool {
+	set := f.livePartitionsWhere(func(s Partition) bool {
 		if len(s.Replicas) < 2 || !f.isAtRest(s) || p.isCrowded(s.Replicas) || f.needsAllReplicas(s) || c.model.effect(s, nil) != "" {
 			return false
 		}

@@ -19,7 +19,9 @@ type rackChecks struct {
 }
 
 func (f *clusterFacts) rackChecks() rackChecks {
-	return rackChecks{f, newLossModel(f.Cluster, f.topics)}
+	model := newLossModel(f.Cluster, f.topics)
+	model.partitions = f.Partitions // nobody should rearrange a deleted topic
+	return rackChecks{f, model}
 }
 
 // clusterSetting returns a setting of the whole cluster; empty if no node has reported it.

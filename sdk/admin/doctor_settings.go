@@ -47,7 +47,7 @@ func settingRisks() []settingRisk {
 // coordinators, and partitions whose replicas are not well: a stricter setting could stop those.
 func (f *clusterFacts) checkSettings() (findings []Finding) {
 	for _, risk := range settingRisks() {
-		topics := f.partitionsWhere(func(s Partition) bool {
+		topics := f.livePartitionsWhere(func(s Partition) bool {
 			return s.Topic != groupStateTopic && s.Topic != txnStateTopic && s.Topic != shareStateTopic &&
 				f.isAtRest(s) && risk.applies(s, f.topics[s.Topic])
 		}).topics()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
@@ -55,7 +56,10 @@ func (f *clusterFacts) spaceEvidence(id int32, d logDir) []string {
 	lines := []string{fmt.Sprintf("%s of %s are free at %s.", text.Bytes(d.free), text.Bytes(d.size), d.path)}
 	if topics, sum := f.usageOn(id); sum > 0 {
 		lines = append(lines, fmt.Sprintf("The node's topics take %s; the largest is %s with %s.",
-			text.Bytes(sum), topics[0].topic, text.Bytes(topics[0].bytes)))
+			text.Bytes(sum), topicInWords(topics[0].topic), text.Bytes(topics[0].bytes)))
+	}
+	if _, deleted := f.deletedOn(id); deleted > 0 {
+		lines = append(lines, fmt.Sprintf("Deleted topics keep %s of that until they are purged.", text.Bytes(deleted)))
 	}
 	disk := f.nodes[id].disk()
 	if disk.Reserve > 0 {
@@ -151,8 +155,12 @@ func roughDuration(d time.Duration) string {
 // withRetention adds the command that shrinks the topic that fills a disk: the one that grows, or
 // else the largest, if that matters.
 func (f *clusterFacts) withRetention(found Finding, d logDir) Finding {
-	topics, sum := f.usageOn(found.Nodes[0])
-	if sum == 0 {
+	if purging, matters := f.withPurge(found, d); matters {
+		return purging
+	}
+	topics, _ := f.usageOn(found.Nodes[0])
+	topics = slices.DeleteFunc(topics, func(u topicUsage) bool { return protocol.IsAlias(u.topic) || u.bytes == 0 })
+	if len(topics) == 0 {
 		return found
 	}
 	disk := f.nodes[found.Nodes[0]].disk()
@@ -229,7 +237,7 @@ func (f *clusterFacts) forecast(id int32) (left time.Duration, reason string, fi
 		return 0, "", false
 	}
 	_, sum := f.usageOn(id)
-	free, span := float64(max(d.Free-d.Reserve, 0)), d.GrowthSpan.Seconds()
+	free, span := f.roomForRecords(id), d.GrowthSpan.Seconds()
 	// Logs cannot have grown by more than they hold. The rest is other programs' files, which come
 	// and go, and count only if they fill the disk soon.
 	ofLogs := min(d.Growth, float64(sum)/span)
@@ -248,10 +256,17 @@ func (f *clusterFacts) forecast(id int32) (left time.Duration, reason string, fi
 		text.Bytes(rate*time.Hour.Seconds()), roughDuration(d.GrowthSpan), cause), true
 }
 
+// roomForRecords returns the bytes that a disk can take, also by purging deleted topics.
+func (f *clusterFacts) roomForRecords(id int32) float64 {
+	d := f.nodes[id].disk()
+	_, deleted := f.deletedOn(id)
+	return float64(max(d.Free-d.Reserve, 0) + deleted)
+}
+
 // forecastFlood is forecast for topics that grow too fast to wait for a long history.
 func (f *clusterFacts) forecastFlood(id int32) (left time.Duration, reason string, filling bool) {
 	d := f.nodes[id].disk()
-	g, free := d.Filling, float64(max(d.Free-d.Reserve, 0))
+	g, free := d.Filling, f.roomForRecords(id)
 	if g.Span < floodSpanMin || free >= float64(g.LogBytes)*floodReach {
 		return 0, "", false
 	}
@@ -298,6 +313,9 @@ func (f *clusterFacts) roomToGrow(id int32, topics []topicUsage, sum int64, rate
 	for _, u := range topics {
 		if u.bytes <= sum/100 {
 			break
+		}
+		if protocol.IsAlias(u.topic) {
+			continue
 		}
 		settings, limit := f.topics[u.topic], math.Inf(1)
 		if !strings.Contains(settings["cleanup.policy"], "delete") {

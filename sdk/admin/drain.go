@@ -81,7 +81,7 @@ func (c *Client) Undrain(ctx context.Context, node int32) ([]MoveResult, error) 
 		return nil, err
 	}
 	var cancelled []Move
-	for _, s := range slices.Concat(state.Partitions, state.deleted) {
+	for _, s := range state.StoredPartitions() {
 		if slices.Contains(s.Removing, node) && !s.Repairing {
 			cancelled = append(cancelled, Move{Topic: s.Topic, Partition: s.Partition})
 		}

@@ -63,7 +63,7 @@ func (p *Cluster) planDrain(id int32, force bool, minISR map[string]int, loads *
 	blocked := map[Obstacle][]Partition{}
 	topics, candidates := p.topicsWithout(id, loads)
 	down := !p.isAlive(id)
-	for _, s := range slices.Concat(p.Partitions, p.deleted) {
+	for _, s := range p.StoredPartitions() {
 		to := s.targetReplicas()
 		at := slices.Index(to, id)
 		if at < 0 {
@@ -83,7 +83,7 @@ func (p *Cluster) planDrain(id int32, force bool, minISR map[string]int, loads *
 			continue
 		case replaced != nil:
 			to = replaced
-		case !force && !s.isDeleted(): // deleting a topic is a way past this obstacle
+		case !force && !s.IsDeleted(): // deleting a topic is a way past this obstacle
 			blocked[NoNodeLeft] = append(blocked[NoNodeLeft], s)
 			continue
 		case len(to) == 1:
@@ -99,7 +99,7 @@ func (p *Cluster) planDrain(id int32, force bool, minISR map[string]int, loads *
 	}
 	for _, o := range []Obstacle{NoReplicaAlive, OnlyReplicaInSync, NoNodeLeft, LastReplica, BelowMinISR} {
 		if force { // see strandedDeleted
-			blocked[o] = slices.DeleteFunc(blocked[o], Partition.isDeleted)
+			blocked[o] = slices.DeleteFunc(blocked[o], Partition.IsDeleted)
 		}
 		if len(blocked[o]) > 0 {
 			return nil, &DrainError{Node: id, Obstacle: o, Partitions: blocked[o], Candidates: candidates}
@@ -140,7 +140,7 @@ func (p *Cluster) topicsWithout(leaving int32, loads *partitionLoads) (topics ma
 		nodes = append(nodes, n)
 	}
 	replicas := map[string][][]int32{}
-	for _, s := range slices.Concat(p.Partitions, p.deleted) {
+	for _, s := range p.StoredPartitions() {
 		replicas[s.Topic] = append(replicas[s.Topic], s.targetReplicas())
 	}
 	layout := policy.NewLayout(nodes)

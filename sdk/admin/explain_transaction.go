@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/internal/protocol/progress"
 )
 
@@ -165,6 +166,23 @@ func (in *inquiry) ongoingCause(t *Transaction, parts []TransactionPart, facts p
 	return c
 }
 
+// deletedCauses returns a cause if a transaction has written to topics that were deleted since, and
+// only their markers are missing.
+func (in *inquiry) deletedCauses(partitions []partitionRef) []Cause {
+	isLive := func(p partitionRef) bool { return !protocol.IsAlias(p.topic) }
+	if len(partitions) == 0 || slices.ContainsFunc(partitions, isLive) {
+		return nil
+	}
+	c := Cause{Text: "It has records in " + topicInWords(partitions[0].topic) + ", which takes no marker."}
+	c.Remedies = []Remedy{{Text: "Start the nodes that have its replicas: see 'troupe partition list --troubled'."}}
+	for _, alias := range slices.Sorted(maps.Keys(indexesByTopic(partitions))) {
+		purge := purgeCommand(alias)
+		c.Remedies = append(c.Remedies, in.remedy("If they are lost, purge the topic, which can then no longer be undeleted:",
+			"topic delete", purge.Args, purge.Flags...))
+	}
+	return []Cause{c}
+}
+
 // markerCause describes a transaction whose end is decided.
 func (in *inquiry) markerCause(ctx context.Context, t *Transaction) Cause {
 	decision, partitions := "abort", partitionsIn(t.Partitions)
@@ -174,6 +192,9 @@ func (in *inquiry) markerCause(ctx context.Context, t *Transaction) Cause {
 	c := Cause{Reason: ReasonUnwrittenMarkers, Transaction: t.ID, Text: fmt.Sprintf(
 		"The coordinator has decided to %s transaction %s, and is writing its markers.", decision, nameText(t.ID))}
 	obstacles := slices.Concat(in.leaderCauses(partitions), in.minISRCauses(ctx, partitions))
+	if len(obstacles) == 0 && t.Age() > in.Patience {
+		obstacles = in.deletedCauses(partitions)
+	}
 	if len(obstacles) == 0 {
 		c.tentative = true
 		c.Stuck = in.Watch > 0 && t.Age() > in.Patience

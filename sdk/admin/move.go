@@ -134,7 +134,7 @@ func (c *Client) awaitPartitions(ctx context.Context, done func(Partition) bool,
 		if err != nil {
 			return err
 		}
-		left := len(slices.DeleteFunc(all, done))
+		left := len(slices.DeleteFunc(all.Partitions, done))
 		if left != last && progress != nil {
 			progress(left)
 		}

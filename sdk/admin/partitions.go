@@ -45,8 +45,9 @@ func (s Partition) PreferredLeader() int32 {
 // Name returns topic and number, like orders/3.
 func (s Partition) Name() string { return fmt.Sprintf("%s/%d", s.Topic, s.Partition) }
 
-// isDeleted reports whether the partition is of a deleted topic, whose alias is then in Topic.
-func (s Partition) isDeleted() bool { return protocol.IsAlias(s.Topic) }
+// IsDeleted reports whether the partition is of a topic that is deleted and not yet purged. Topic
+// then has its alias, NAME~ID.
+func (s Partition) IsDeleted() bool { return protocol.IsAlias(s.Topic) }
 
 // Moving reports whether a move is in progress.
 func (s Partition) Moving() bool { return len(s.Adding)+len(s.Removing) > 0 }
@@ -81,8 +82,12 @@ func (s Partition) originReplicas() []int32 {
 // PartitionList is the result of [Client.ListPartitions].
 type PartitionList struct {
 	Partitions []Partition   // by topic and number
+	Deleted    []Partition   // those of deleted topics, if no topic was named
 	Failed     []*TopicError // topics that could not be listed, such as missing ones
 	Stale      bool          // there is no controller, so the list may be out of date
+
+	// storedIDs are as in metadata.
+	storedIDs map[string][16]byte
 }
 
 // ListPartitions returns the partitions of the topics, of all topics if none is named.
@@ -95,19 +100,30 @@ func (c *Client) ListPartitions(ctx context.Context, topics ...string) (Partitio
 	if err != nil {
 		return PartitionList{}, err
 	}
-	list.Partitions = slices.DeleteFunc(list.Partitions, Partition.isDeleted)
+	list.Partitions, list.Deleted = splitDeleted(list.Partitions)
 	var quorum Cluster
 	list.Stale = quorum.loadQuorum(ctx, from) == nil && quorum.Controller < 0
 	return list, nil
 }
 
-// allPartitions returns every partition, or an error if a topic could not be listed.
-func allPartitions(ctx context.Context, from kmsg.Requestor) ([]Partition, error) {
+// splitDeleted separates the partitions of deleted topics from the others, and keeps their order.
+func splitDeleted(all []Partition) (live, deleted []Partition) {
+	for _, s := range all {
+		if s.IsDeleted() {
+			deleted = append(deleted, s)
+		}
+	}
+	return slices.DeleteFunc(all, Partition.IsDeleted), deleted
+}
+
+// allPartitions returns every stored partition in Partitions, or an error if a topic could not be
+// listed.
+func allPartitions(ctx context.Context, from kmsg.Requestor) (PartitionList, error) {
 	list, err := listPartitions(ctx, from)
 	if len(list.Failed) > 0 {
-		return nil, list.Failed[0]
+		return PartitionList{}, list.Failed[0]
 	}
-	return list.Partitions, err
+	return list, err
 }
 
 // listPartitions returns the partitions of the topics, of all topics if none is named, with their
@@ -136,5 +152,5 @@ func listPartitions(ctx context.Context, from kmsg.Requestor, topics ...string) 
 			t.Logs = nil
 		}
 	}
-	return PartitionList{Partitions: m.partitionStates(), Failed: failed}, nil
+	return PartitionList{Partitions: m.partitionStates(), Failed: failed, storedIDs: m.storedIDs}, nil
 }

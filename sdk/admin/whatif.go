@@ -126,7 +126,7 @@ func (m *lossModel) loadKeys(ctx context.Context, client *Client) error {
 	if err := c.openDirect(ctx, client); err != nil {
 		return err
 	}
-	m.topicIDs = c.topicIDs
+	m.topicIDs = c.storedIDs
 	groups, err := c.listGroups(ctx)
 	for _, g := range groups {
 		m.groups = append(m.groups, g.name)

@@ -25,7 +25,9 @@ const (
 // lossModel decides what the loss of nodes stops. Its decisions read only its fields.
 type lossModel struct {
 	*Cluster
-	topics map[string]settingMap
+	// partitions has all that a loss can stop.
+	partitions []Partition
+	topics     map[string]settingMap
 	// rackOf has the registered nodes, and nodesIn has them by rack.
 	rackOf  map[int32]string
 	nodesIn map[string][]int32
@@ -39,7 +41,7 @@ type lossModel struct {
 
 func newLossModel(p *Cluster, topics map[string]settingMap) *lossModel {
 	m := &lossModel{Cluster: p, topics: topics, rackOf: map[int32]string{}, nodesIn: map[string][]int32{}, isAlive: map[int32]bool{},
-		isDiskFull: map[int32]bool{}}
+		isDiskFull: map[int32]bool{}, partitions: p.StoredPartitions()}
 	for _, n := range p.Nodes {
 		if n.State != Gone {
 			m.rackOf[n.ID] = n.Rack
@@ -130,7 +132,7 @@ func (m *lossModel) outageBeyond(l Loss, before func(Partition) Effect) Outage {
 	o.outsideRacks = slices.DeleteFunc(slices.Clone(l.Nodes), func(id int32) bool { return slices.Contains(l.Racks, m.rackOf[id]) })
 	o.Voters, o.VotersLeft = m.countVotersWithout(l.Nodes)
 	o.LosesMajority = o.Voters > 0 && 2*o.VotersLeft <= o.Voters
-	for _, s := range m.Partitions {
+	for _, s := range m.partitions {
 		if e := m.effect(s, l.Nodes); e != "" && e.harm() > before(s).harm() {
 			o.Partitions = append(o.Partitions, StoppedPartition{Partition: s, Effect: e, InSyncLeft: m.left(s.ISR, l.Nodes)})
 		}
@@ -258,5 +260,9 @@ func coordinatorIndex(key string, partitions int) int32 {
 
 // streamStateKey returns the key under which a stream stores its state.
 func streamStateKey(topic [16]byte, partition int32) string {
-	return fmt.Sprintf("%x-%x-%x-%x-%x/%d", topic[:4], topic[4:6], topic[6:8], topic[8:10], topic[10:], partition)
+	return fmt.Sprintf("%s/%d", uuidText(topic), partition)
+}
+
+func uuidText(id [16]byte) string {
+	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
 }

@@ -18,6 +18,7 @@ type Outage struct {
 	// with a majority.
 	LosesMajority bool `json:"loses_majority"`
 	// Partitions lists the partitions that stop, also in internal topics, by topic and number.
+	// Those of deleted topics come last.
 	Partitions []StoppedPartition `json:"partitions"`
 
 	// GroupCoordinators is how many partitions of __consumer_offsets stop. Groups are the groups in
@@ -145,6 +146,8 @@ func (o *Outage) Details() (lines []string) {
 	addPartitions(EffectUncleanElection, "loses", "lose", " acknowledged records in an unclean leader election")
 	addPartitions(EffectBelowMinISR, "is below min.insync.replicas and refuses", "are below min.insync.replicas and refuse", " writes with acks=all")
 	addPartitions(EffectBelowMinRacks, "is below min.insync.racks and refuses", "are below min.insync.racks and refuse", " writes with acks=all")
+	add(slices.ContainsFunc(o.Partitions, StoppedPartition.IsDeleted),
+		"A name with ~ is that of a deleted topic. No client uses it, but an undelete needs its replicas.")
 	add(o.GroupCoordinators > 0, "%s, so %s can neither rebalance nor commit.",
 		countWithVerb(o.GroupCoordinators, "group coordinator", "stops", "stop"), cmp.Or(text.List(o.Groups), "the groups there"))
 	add(o.TransactionCoordinators > 0, "%s, so the producers there can neither begin nor end transactions.",

@@ -303,9 +303,7 @@ func TestU9FilesStayWithinTheCap(t *testing.T) {
 		}
 	}
 	c.awaitNoFiles(first)
-	if all := c.deleted(); len(all) != 3 {
-		t.Errorf("%+v", all)
-	}
+	wait.Until(t, patience, "three topics are left", func() bool { return len(c.deleted()) == 3 })
 }
 
 func TestAnEmbeddedClusterKeepsNothing(t *testing.T) {

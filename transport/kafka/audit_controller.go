@@ -134,7 +134,7 @@ func (r *Request) auditTopicDeletion(ref message.TopicRef, purge message.Purge) 
 	if purge != message.NoPurge {
 		text = "purge the topic"
 	}
-	if t := r.Image.TopicByID(ref.ID); t != nil && ref.Name == "" {
+	if t := r.Image.TopicByPublicID(ref.ID); t != nil && ref.Name == "" {
 		ref.Name = t.Name
 	}
 	r.auditTopic(kmsg.ACLOperationDelete, cmp.Or(ref.Name, ref.ID.String()), text)

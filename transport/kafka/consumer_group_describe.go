@@ -103,7 +103,8 @@ func describedConsumer(r *Request, d *message.DescribedConsumerMember) kmsg.Cons
 func assignmentOf(r *Request, all []message.PartitionID) (out kmsg.Assignment) {
 	for topic, partitions := range byTopic(all) {
 		if t := r.Image.TopicByID(topic); t != nil {
-			out.TopicPartitions = append(out.TopicPartitions, kmsg.AssignmentTopicPartition{TopicID: topic, Topic: t.Name, Partitions: partitions})
+			out.TopicPartitions = append(out.TopicPartitions, kmsg.AssignmentTopicPartition{
+				TopicID: t.PublicID(), Topic: t.Name, Partitions: partitions})
 		}
 	}
 	return out

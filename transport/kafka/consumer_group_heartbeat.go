@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
@@ -21,17 +22,19 @@ func onConsumerGroupHeartbeat(c stage.Context, r *Request, q *kmsg.ConsumerGroup
 		p.Code = authorizeConsumerHeartbeat(c, r, q)
 	}
 	if p.Code != message.OK {
-		r.Respond(c, consumerHeartbeatResponse(q, &message.ConsumerGroupHeartbeatResponse{Code: p.Code, Message: p.Message}))
+		refused := &message.ConsumerGroupHeartbeatResponse{Code: p.Code, Message: p.Message}
+		r.Respond(c, consumerHeartbeatResponse(r.Image, refused))
 		return
 	}
 	ask := &message.ConsumerGroupHeartbeat{Group: q.Group, Member: q.MemberID, MemberEpoch: q.MemberEpoch, Instance: stringOrEmpty(q.InstanceID), Rack: stringOrEmpty(q.RackID),
 		RebalanceTimeout: millis(q.RebalanceTimeoutMillis), Topics: q.SubscribedTopicNames, Pattern: q.SubscribedTopicRegex, Assignor: stringOrEmpty(q.ServerAssignor),
-		OwnedPartitions: ownedPartitions(q), ClientID: r.ClientID(), Host: r.clientHost(), Hold: r.conn.holding(), Visible: r.visibleTopics()}
+		OwnedPartitions: ownedPartitions(r.Image, q), ClientID: r.ClientID(), Host: r.clientHost(),
+		Hold: r.conn.holding(), Visible: r.visibleTopics()}
 	sendHeartbeat(c, r, q.Group, q.MemberID, ask, ask.Hold, func(c stage.Context, beat *message.ConsumerGroupHeartbeatResponse, code message.Code) {
 		if code != message.OK {
 			beat = &message.ConsumerGroupHeartbeatResponse{Code: code}
 		}
-		r.Respond(c, consumerHeartbeatResponse(q, beat))
+		r.Respond(c, consumerHeartbeatResponse(r.conn.latestImage(c, r.Image), beat))
 	})
 }
 
@@ -46,14 +49,15 @@ func authorizeConsumerHeartbeat(c stage.Context, r *Request, q *kmsg.ConsumerGro
 }
 
 // ownedPartitions returns the partitions that a member reports to own, nil if it reports nothing.
-func ownedPartitions(q *kmsg.ConsumerGroupHeartbeatRequest) []message.PartitionID {
+func ownedPartitions(img *image.Image, q *kmsg.ConsumerGroupHeartbeatRequest) []message.PartitionID {
 	if q.Topics == nil {
 		return nil
 	}
 	owned := []message.PartitionID{}
 	for _, t := range q.Topics {
+		id := storedID(img, t.TopicID)
 		for _, p := range t.Partitions {
-			owned = append(owned, message.PartitionID{Topic: t.TopicID, Index: p})
+			owned = append(owned, message.PartitionID{Topic: id, Index: p})
 		}
 	}
 	return owned
@@ -102,7 +106,9 @@ func consumerProtocolEnabled(r *Request) bool {
 	return r.Image.Feature("group.version") >= 1 && slices.Contains(r.Layers().Strings("group.coordinator.rebalance.protocols"), "consumer")
 }
 
-func consumerHeartbeatResponse(q *kmsg.ConsumerGroupHeartbeatRequest, beat *message.ConsumerGroupHeartbeatResponse) *kmsg.ConsumerGroupHeartbeatResponse {
+// consumerHeartbeatResponse needs an image that is as new as the coordinator's.
+func consumerHeartbeatResponse(img *image.Image, beat *message.ConsumerGroupHeartbeatResponse,
+) *kmsg.ConsumerGroupHeartbeatResponse {
 	resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()
 	resp.ErrorMessage = stringOrNil(beat.Message)
 	resp.ErrorCode = int16(beat.Code)
@@ -115,7 +121,8 @@ func consumerHeartbeatResponse(q *kmsg.ConsumerGroupHeartbeatRequest, beat *mess
 	if beat.HasAssignment {
 		resp.Assignment = &kmsg.ConsumerGroupHeartbeatResponseAssignment{}
 		for topic, partitions := range byTopic(beat.Assignment) {
-			resp.Assignment.Topics = append(resp.Assignment.Topics, kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{TopicID: topic, Partitions: partitions})
+			resp.Assignment.Topics = append(resp.Assignment.Topics, kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{
+				TopicID: img.PublicID(topic), Partitions: partitions})
 		}
 	}
 	return resp

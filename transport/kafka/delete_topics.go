@@ -76,7 +76,7 @@ func (r *Request) refuseDeletion(c stage.Context, ref message.TopicRef) (refused
 	if isAlias { // the controller purges only if the topic had this name
 		return refused, r.checkTopic(c, kmsg.ACLOperationDelete, name) == message.OK
 	}
-	if t := r.Image.TopicByID(ref.ID); name == "" && t != nil {
+	if t := r.Image.TopicByPublicID(ref.ID); name == "" && t != nil {
 		name = t.Name
 	}
 	if name == "" {

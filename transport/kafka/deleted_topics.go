@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/ids"
@@ -31,6 +32,17 @@ func listedTopics(img *image.Image, tags *kmsg.Tags) iter.Seq[*image.Topic] {
 		return img.StoredTopics()
 	}
 	return img.Topics()
+}
+
+// deletedSettings returns the settings that decide how many replicas a deleted topic needs; nil if
+// the client may not describe them.
+func deletedSettings(r *Request, t *image.Topic) map[string]string {
+	if !r.viewer().may(kmsg.ACLOperationDescribeConfigs, kmsg.ACLResourceTypeTopic, t.Deletion().Name) {
+		return nil
+	}
+	least := r.Image.MinInSync(t, &t.Partitions[0], r.Layers())
+	return map[string]string{"min.insync.replicas": fmt.Sprint(least.Replicas),
+		setting.MinInsyncRacks: fmt.Sprint(least.Racks)}
 }
 
 // maySeeStored reports whether the client may describe a topic, by its last name if it is deleted.
@@ -86,8 +98,10 @@ func onListDeleted(q ownRequest, c stage.Context, query *protocol.DeletedQuery) 
 				continue
 			}
 			d := t.Deletion()
-			listed := protocol.DeletedTopic{Name: d.Name, ID: t.ID.String(), DeletedAt: time.UnixMilli(d.Millis).UTC(),
-				Left: max(retention-q.Image.DeletedFor(t), 0)}
+			listed := protocol.DeletedTopic{Name: d.Name, ID: t.PublicID().String(),
+				DeletedAt: time.UnixMilli(d.Millis).UTC(), Left: max(retention-q.Image.DeletedFor(t), 0)}
+			listed.Alias = t.Name
+			listed.Settings = deletedSettings(q.Request, t)
 			if showsClients {
 				listed.DeletedBy = d.By
 			}
@@ -133,8 +147,8 @@ func measureDeleted(c stage.Context, r *Request, id message.PartitionID, since i
 			return
 		}
 		b := view.Bounds()
-		l := protocol.DeletedLog{ID: id.Topic.String(), Start: b.Start(), End: b.LogEnd, FirstSince: b.Start(),
-			Bytes: max(view.Bytes(), b.Tier.OrZero().Bytes)}
+		l := protocol.DeletedLog{ID: r.Image.PublicID(id.Topic).String(), Start: b.Start(), End: b.LogEnd,
+			FirstSince: b.Start(), Bytes: max(view.Bytes(), b.Tier.OrZero().Bytes)}
 		if since <= 0 {
 			then(c, l)
 			return

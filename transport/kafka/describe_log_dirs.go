@@ -61,7 +61,7 @@ func describedTopics(r *Request, q *kmsg.DescribeLogDirsRequest) (all []topicRep
 		}
 	}
 	if q.Topics == nil {
-		for t := range r.Image.Topics() {
+		for t := range listedTopics(r.Image, &q.UnknownTags) {
 			indexes := make([]int32, len(t.Partitions))
 			for i := range indexes {
 				indexes[i] = int32(i)

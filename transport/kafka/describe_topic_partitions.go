@@ -90,7 +90,7 @@ func (p *page) add(name string, t *image.Topic) bool {
 		p.resp.Topics = append(p.resp.Topics, out)
 		return true
 	}
-	out.TopicID = t.ID
+	out.TopicID = t.PublicID()
 	out.IsInternal = t.Internal
 	index := first
 	for ; int(index) < len(t.Partitions) && p.left > 0; index++ {

@@ -180,7 +180,7 @@ func setMirrors(r *Request, q *kmsg.MetadataRequest, resp *kmsg.MetadataResponse
 	}
 	for i := range resp.Topics {
 		described := &resp.Topics[i]
-		if t := r.Image.TopicByID(described.TopicID); described.ErrorCode == 0 && t != nil && t.IsMirrored() {
+		if t := r.Image.TopicByPublicID(described.TopicID); described.ErrorCode == 0 && t != nil && t.IsMirrored() {
 			described.UnknownTags.Set(protocol.CopyTag, []byte(t.Mirror.Mirror))
 		}
 	}
@@ -194,7 +194,7 @@ func setPreferredLeaders(r *Request, q *kmsg.MetadataRequest, resp *kmsg.Metadat
 	}
 	racks := r.Layers().Strings(setting.PreferredRacks)
 	for i := range resp.Topics {
-		t, described := r.Image.StoredTopic(resp.Topics[i].TopicID), resp.Topics[i].Partitions
+		t, described := r.Image.StoredTopicByAnyID(resp.Topics[i].TopicID), resp.Topics[i].Partitions
 		for at := 0; len(racks) > 0 && at < len(described); at++ {
 			protocol.SetPreferredLeader(&described[at], int32(r.Image.PreferredLeader(racks, &t.Partitions[at])))
 		}
@@ -284,7 +284,10 @@ func requestedTopic(c stage.Context, r *Request, q *kmsg.MetadataRequestTopic, u
 func describeTopic(r *Request, t *image.Topic) kmsg.MetadataResponseTopic {
 	rt := kmsg.NewMetadataResponseTopic()
 	rt.Topic = &t.Name
-	rt.TopicID = t.ID
+	rt.TopicID = t.PublicID()
+	if t.HasOtherID() {
+		rt.UnknownTags.Set(protocol.StoredIDTag, t.ID[:])
+	}
 	rt.IsInternal = t.Internal
 	rt.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(t.Partitions))
 	for i := range t.Partitions {

@@ -46,7 +46,7 @@ func (r *Request) newPartitionCount(t *message.NewTopic) int {
 
 // partitionCount returns how many partitions a topic has, 0 if it does not exist.
 func (r *Request) partitionCount(ref message.TopicRef) int {
-	t := r.Image.TopicByID(ref.ID)
+	t := r.Image.TopicByPublicID(ref.ID)
 	if ref.Name != "" {
 		t = r.Image.Topic(ref.Name)
 	}

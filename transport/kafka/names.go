@@ -5,10 +5,10 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
-// findTopic finds a topic by id or by name.
+// findTopic finds a topic by its public id or by name.
 func findTopic(img *image.Image, name string, id message.TopicID, byID bool) (*image.Topic, message.Code) {
 	if byID {
-		if t := img.TopicByID(id); t != nil {
+		if t := img.TopicByPublicID(id); t != nil {
 			return t, message.OK
 		}
 		return nil, message.UnknownTopicID
@@ -17,6 +17,15 @@ func findTopic(img *image.Image, name string, id message.TopicID, byID bool) (*i
 		return t, message.OK
 	}
 	return nil, message.UnknownTopicOrPartition
+}
+
+// storedID returns the id by which actors know the topic with a public id, and any other id as it
+// is. It grants no access: only findTopic does.
+func storedID(img *image.Image, public message.TopicID) message.TopicID {
+	if t := img.StoredTopicByAnyID(public); t != nil {
+		return t.ID
+	}
+	return public
 }
 
 // invalidTopicName reports whether no topic can have the name (S44). Valid names have 1 to 249

@@ -111,7 +111,7 @@ func requestedTopics(c stage.Context, r *Request, q *kmsg.OffsetFetchRequestGrou
 	for i := range q.Topics {
 		out[i].name = q.Topics[i].Topic
 		if r.Version >= 10 {
-			t := r.Image.TopicByID(q.Topics[i].TopicID)
+			t := r.Image.TopicByPublicID(q.Topics[i].TopicID)
 			if t == nil {
 				out[i].code = message.UnknownTopicID
 				continue
@@ -175,7 +175,7 @@ func writeAllOffsets(r *Request, got *message.OffsetsFetched, out *kmsg.OffsetFe
 			continue
 		}
 		if known != nil {
-			rt.TopicID = known.ID
+			rt.TopicID = known.PublicID()
 		}
 		out.Topics = append(out.Topics, rt)
 	}

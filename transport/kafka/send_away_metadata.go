@@ -63,7 +63,7 @@ func (f *referrer) referLeaders(r *Request, q *kmsg.MetadataRequest, resp *kmsg.
 	handedOver := takeHandover(r, now)
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
-		s.referTopic(r, t, slices.Contains(handedOver, message.TopicID(t.TopicID)), now)
+		s.referTopic(r, t, slices.Contains(handedOver, storedID(r.Image, t.TopicID)), now)
 	}
 	if len(q.Topics) > 0 && r.Image.Isolated(now) && slices.ContainsFunc(resp.Topics, lacksLeader) {
 		f.noteVainLookup(r)
@@ -83,7 +83,7 @@ func (f *referrer) noteVainLookup(r *Request) {
 func (s *referrals) referTopic(r *Request, t *kmsg.MetadataResponseTopic, isHandedOver bool, now time.Time) {
 	for i := range t.Partitions {
 		described := &t.Partitions[i]
-		id := message.PartitionID{Topic: t.TopicID, Index: described.Partition}
+		id := message.PartitionID{Topic: storedID(r.Image, t.TopicID), Index: described.Partition}
 		if described.Leader != int32(r.Node()) {
 			continue
 		}

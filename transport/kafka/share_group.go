@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
@@ -47,7 +48,8 @@ func (r *Request) checkShareGroup(c stage.Context, op kmsg.ACLOperation, group s
 
 func onShareGroupHeartbeat(c stage.Context, r *Request, q *kmsg.ShareGroupHeartbeatRequest) {
 	if p := checkShareHeartbeat(c, r, q); p.Code != message.OK {
-		r.Respond(c, shareHeartbeatResponse(&message.ConsumerGroupHeartbeatResponse{Code: p.Code, Message: p.Message}))
+		refused := &message.ConsumerGroupHeartbeatResponse{Code: p.Code, Message: p.Message}
+		r.Respond(c, shareHeartbeatResponse(r.Image, refused))
 		return
 	}
 	ask := &message.ShareGroupHeartbeat{Group: q.GroupID, Member: q.MemberID, MemberEpoch: q.MemberEpoch, Rack: stringOrEmpty(q.RackID),
@@ -59,7 +61,7 @@ func onShareGroupHeartbeat(c stage.Context, r *Request, q *kmsg.ShareGroupHeartb
 	}
 	sendHeartbeat(c, r, q.GroupID, q.MemberID, ask, message.HoldNone, func(c stage.Context, beat *message.ConsumerGroupHeartbeatResponse, code message.Code) {
 		beat.Code = firstError(code, beat.Code)
-		r.Respond(c, shareHeartbeatResponse(beat))
+		r.Respond(c, shareHeartbeatResponse(r.conn.latestImage(c, r.Image), beat))
 	})
 }
 
@@ -89,7 +91,8 @@ func checkShareHeartbeat(c stage.Context, r *Request, q *kmsg.ShareGroupHeartbea
 	return message.Problem{}
 }
 
-func shareHeartbeatResponse(beat *message.ConsumerGroupHeartbeatResponse) *kmsg.ShareGroupHeartbeatResponse {
+func shareHeartbeatResponse(img *image.Image, beat *message.ConsumerGroupHeartbeatResponse,
+) *kmsg.ShareGroupHeartbeatResponse {
 	resp := kmsg.NewPtrShareGroupHeartbeatResponse()
 	resp.ErrorCode = int16(beat.Code)
 	resp.ErrorMessage = stringOrNil(beat.Message)
@@ -99,8 +102,9 @@ func shareHeartbeatResponse(beat *message.ConsumerGroupHeartbeatResponse) *kmsg.
 	if beat.HasAssignment {
 		resp.Assignment = &kmsg.ShareGroupHeartbeatResponseAssignment{}
 		for topic, partitions := range byTopic(beat.Assignment) {
-			one := kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition{TopicID: topic, Partitions: partitions}
-			resp.Assignment.TopicPartitions = append(resp.Assignment.TopicPartitions, one)
+			resp.Assignment.TopicPartitions = append(resp.Assignment.TopicPartitions,
+				kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition{
+					TopicID: img.PublicID(topic), Partitions: partitions})
 		}
 	}
 	return resp

@@ -43,7 +43,7 @@ func onAlterShareGroupOffsets(c stage.Context, r *Request, q *kmsg.AlterShareGro
 		before := len(calls.waiting)
 		out := addShareResets(c, calls, ask, t)
 		if len(calls.waiting) > before {
-			ask.Add = append(ask.Add, out.TopicID)
+			ask.Add = append(ask.Add, storedID(r.Image, out.TopicID))
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
@@ -81,7 +81,7 @@ func addShareResets(c stage.Context, calls *shareCalls, ask *message.FindShareTo
 	out := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: q.Topic, Partitions: make([]kmsg.AlterShareGroupOffsetsResponseTopicPartition, len(q.Partitions))}
 	t, code := r.findTopic(c, kmsg.ACLOperationRead, q.Topic, message.TopicID{}, false)
 	if known := r.Image.Topic(q.Topic); known != nil && !r.hidesTopic(q.Topic) {
-		out.TopicID = known.ID
+		out.TopicID = known.PublicID()
 	}
 	for i, p := range q.Partitions {
 		to := &out.Partitions[i]
@@ -121,10 +121,11 @@ func onDeleteShareGroupOffsets(c stage.Context, r *Request, q *kmsg.DeleteShareG
 			return
 		}
 		ids := addDeletedShareTopics(c, r, q, resp, found.Topics)
+		img := r.Image
 		r.deleteShareState(c, q.GroupID, found.Deletion, ids, func(c stage.Context, problems []message.Problem) {
 			for i := range resp.Topics {
 				if to := &resp.Topics[i]; to.ErrorCode == 0 {
-					setProblem(&to.ErrorCode, &to.ErrorMessage, problems[slices.Index(ids, to.TopicID)])
+					setProblem(&to.ErrorCode, &to.ErrorMessage, problems[slices.Index(ids, img.Topic(to.Topic).ID)])
 				}
 			}
 			r.Respond(c, resp)
@@ -145,7 +146,7 @@ func addDeletedShareTopics(c stage.Context, r *Request, q *kmsg.DeleteShareGroup
 			setProblem(&to.ErrorCode, &to.ErrorMessage, refusal(code))
 			continue
 		}
-		to.TopicID = t.ID
+		to.TopicID = t.PublicID()
 		if !slices.Contains(withState, t.ID) {
 			setProblem(&to.ErrorCode, &to.ErrorMessage, message.Problem{Code: message.UnknownTopicOrPartition, Message: "There is no offset information to delete."})
 		} else if !slices.Contains(ids, t.ID) {

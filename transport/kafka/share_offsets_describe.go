@@ -112,7 +112,7 @@ func (d *shareDescription) addGroup(c stage.Context, out *kmsg.DescribeShareGrou
 		t, code := r.findTopic(c, kmsg.ACLOperationDescribe, one.Topic, message.TopicID{}, false)
 		topic := describedShareTopic{Topic: one.Topic, Partitions: make([]describedSharePartition, len(one.Partitions))}
 		if t != nil {
-			topic.TopicID = t.ID
+			topic.TopicID = t.PublicID()
 		}
 		hasState := t != nil && slices.Contains(withState, t.ID)
 		for i, index := range one.Partitions {

@@ -147,10 +147,12 @@ func (f *shareRequest) result(p *sharePartition) *shareResult {
 // have outlived the client's rights, or the lease by which the node knows them.
 func (f *shareRequest) check(c stage.Context, p *sharePartition) message.Code {
 	r := f.r
-	t, code := r.findTopic(c, kmsg.ACLOperationRead, "", p.id.Topic, true)
-	switch {
-	case code != message.OK:
+	t, code := r.findTopic(c, kmsg.ACLOperationRead, "", p.named.Topic, true)
+	if code != message.OK {
 		return code
+	}
+	p.id.Topic = t.ID
+	switch {
 	case t.Partition(p.id.Index) == nil:
 		return message.UnknownTopicOrPartition
 	case r.checkGroup(c, kmsg.ACLOperationRead, f.session.key.Group) != message.OK, !t.Partition(p.id.Index).IsLeader(r.Node()),
@@ -206,7 +208,7 @@ func (f *shareRequest) acknowledge(c stage.Context, then func(c stage.Context)) 
 			continue
 		}
 		g.pending++
-		ask := &message.AcknowledgeRecords{Partition: named.id, Session: f.session.key, Batches: named.batches,
+		ask := &message.AcknowledgeRecords{Partition: one.partition.id, Session: f.session.key, Batches: named.batches,
 			Closes: f.closes}
 		f.askShare(c, one.partition, ask, func(c stage.Context, answer any) {
 			if m, ok := answer.(*message.RecordsAcknowledged); ok {

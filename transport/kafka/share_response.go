@@ -80,11 +80,12 @@ func (w writer) insertLength(at, n int) {
 
 func (f *shareRequest) writeTopics(w writer) (named leaders) {
 	slices.SortFunc(f.results, func(a, b *shareResult) int {
-		return cmp.Or(bytes.Compare(a.partition.id.Topic[:], b.partition.id.Topic[:]), cmp.Compare(a.partition.id.Index, b.partition.id.Index))
+		return cmp.Or(bytes.Compare(a.partition.named.Topic[:], b.partition.named.Topic[:]),
+			cmp.Compare(a.partition.id.Index, b.partition.id.Index))
 	})
 	var topics [][]*shareResult
 	for i, one := range f.results {
-		if i == 0 || one.partition.id.Topic != f.results[i-1].partition.id.Topic {
+		if i == 0 || one.partition.named.Topic != f.results[i-1].partition.named.Topic {
 			topics = append(topics, f.results[i:i])
 		}
 		last := &topics[len(topics)-1]
@@ -92,7 +93,7 @@ func (f *shareRequest) writeTopics(w writer) (named leaders) {
 	}
 	w.length(len(topics))
 	for _, partitions := range topics {
-		w.uuid(partitions[0].partition.id.Topic)
+		w.uuid(partitions[0].partition.named.Topic)
 		w.length(len(partitions))
 		for _, one := range partitions {
 			f.writePartition(w, one, &named)

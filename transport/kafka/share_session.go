@@ -80,6 +80,9 @@ type shareSession struct {
 
 // sharePartition is a partition of a session.
 type sharePartition struct {
+	// named is the partition as the client names it, by the public id of its topic.
+	named message.PartitionID
+	// id is the partition as actors know it, once a check has found its topic.
 	id message.PartitionID
 	// fetched: the client wants its records.
 	fetched bool
@@ -132,7 +135,7 @@ func (s *shareSession) hasRoomFor(added int) bool {
 func (s *shareSession) partition(id message.PartitionID) *sharePartition {
 	p := s.byID[id]
 	if p == nil {
-		p = &sharePartition{id: id}
+		p = &sharePartition{named: id, id: id}
 		s.byID[id] = p
 		s.partitions = append(s.partitions, p)
 	}
@@ -148,7 +151,7 @@ func (s *shareSession) dropForgotten(img *image.Image) {
 		if _, at := img.Partition(p.id); p.asked && at != nil && at.IsLeader(s.conn.opts.Node) {
 			return false
 		}
-		delete(s.byID, p.id)
+		delete(s.byID, p.named)
 		return true
 	})
 }

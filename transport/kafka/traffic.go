@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 	"github.com/troupe-broker/troupe/transport/kafka/session"
@@ -59,6 +60,8 @@ type topicUse struct {
 type notedUse struct {
 	traffic *topicTraffic
 	at      time.Time
+	// name is the topic's name at that time.
+	name string
 }
 
 // countTraffic counts records that the request has written or fetched.
@@ -75,7 +78,10 @@ func (r *Request) countTraffic(id message.PartitionID, writes bool, records int6
 		}
 		who := vitals.Client{Principal: clipName(k.principal), ClientID: clipName(r.clientID), Writes: use.writes,
 			Host: access.RemoteAddress(k.clientConn.Remote()).String()}
-		noted = notedUse{k.opts.Traffic.noteClient(use.topic, who, r.arrived), r.arrived}
+		noted = notedUse{traffic: k.opts.Traffic.noteClient(use.topic, who, r.arrived), at: r.arrived}
+		if t := r.Image.StoredTopic(id.Topic); t != nil {
+			noted.name = t.Name
+		}
 		k.topicUses[use] = noted
 	}
 	direction := 1
@@ -85,6 +91,17 @@ func (r *Request) countTraffic(id message.PartitionID, writes bool, records int6
 	noted.traffic.totals[direction].Add(int64(bytes))
 	noted.traffic.totals[2+direction].Add(records)
 	noted.traffic.partitions.of(id.Index)[direction].Add(int64(bytes))
+}
+
+// hasWrittenByOtherName reports whether a topic has kept its id through a change of its name, as
+// below feature level 7, and this connection has written to it before. The client then means the
+// former name.
+func (k *connection) hasWrittenByOtherName(t *image.Topic) bool {
+	if len(t.Deletions) == 0 || t.IDName != "" {
+		return false
+	}
+	noted, isKnown := k.topicUses[topicUse{t.ID, true}]
+	return isKnown && noted.name != t.Name
 }
 
 // countFetched counts the records of a partition in a response, from the wanted offset on.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // viewer decides which entries of a list a client may see, by the ACLs of one image. It caches and
@@ -29,6 +30,10 @@ func (v viewer) may(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string
 	return v.policy == nil || v.policy.Decide(v.image, v.client, action).Allowed
 }
 
+// maySee judges a deleted topic, which has an alias, by its last name.
 func (v viewer) maySee(kind kmsg.ACLResourceType, name string) bool {
+	if kind == kmsg.ACLResourceTypeTopic {
+		name, _, _ = protocol.SplitAlias(name)
+	}
 	return v.may(kmsg.ACLOperationDescribe, kind, name)
 }

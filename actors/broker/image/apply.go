@@ -86,6 +86,8 @@ func (d *Draft) apply(r message.MetadataRecord) error {
 		d.removeTopic(r.ID)
 	case *message.TopicNameRecord:
 		return d.renameTopic(r)
+	case *message.IDNameRecord:
+		return d.setIDName(r)
 	case *message.DeletionClockRecord:
 		d.image.deletionClock = r.Millis
 	case *message.ConfigRecord:
@@ -171,6 +173,9 @@ func (d *Draft) putTopic(t *Topic) {
 		d.image.formerNames.Set(t.Alias(former.Name), t)
 	}
 	d.image.topicsByID.Set(string(t.ID[:]), t)
+	if t.HasOtherID() {
+		d.image.otherIDs.Set(string(t.otherID[:]), t)
+	}
 	d.markTopicChanged(t.ID, t)
 }
 
@@ -371,6 +376,7 @@ func (d *Draft) unshareTopics() {
 	d.copied.topics = true
 	d.image.topics = d.image.topics.Copy()
 	d.image.topicsByID = d.image.topicsByID.Copy()
+	d.image.otherIDs = d.image.otherIDs.Copy()
 	d.image.deleted = d.image.deleted.Copy()
 	d.image.formerNames = d.image.formerNames.Copy()
 	d.image.collisionNames = d.image.collisionNames.Copy()

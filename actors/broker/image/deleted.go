@@ -64,7 +64,7 @@ func (i *Image) TopicOrAlias(name string) *Topic {
 		return i.Topic(name)
 	}
 	id, _ := ids.ParseTopicID(text) // no topic has the zero id
-	return i.StoredTopic(id)
+	return i.StoredTopicByAnyID(id)
 }
 
 // FormerlyNamed returns the stored topics that have lost a name and not got it back, each with the
@@ -134,6 +134,7 @@ func (d *Draft) renameTopic(r *message.TopicNameRecord) error {
 	}
 	t.Name = r.Name
 	t.Deletions = r.Deletions
+	t.deriveOtherID()
 	d.listTopic(t)
 	if len(own) > 0 {
 		d.image.configs.Set(configKey(message.ResourceTopic, t.Name), own)
@@ -155,6 +156,7 @@ func (d *Draft) listTopic(t *Topic) {
 func (d *Draft) unlistTopic(t *Topic) {
 	d.unshareTopics()
 	d.image.topicsByID.Delete(string(t.ID[:]))
+	d.image.otherIDs.Delete(string(t.otherID[:]))
 	if t.IsDeleted() {
 		d.image.deleted.Delete(deletedKey(t))
 	} else {

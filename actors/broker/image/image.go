@@ -46,6 +46,8 @@ type Image struct {
 	topics sorted.Map[*Topic]
 	// topicsByID are the same and the deleted topics, by the bytes of their ids.
 	topicsByID sorted.Map[*Topic]
+	// otherIDs has the stored topics whose public id differs, by its bytes.
+	otherIDs sorted.Map[*Topic]
 	// deleted are the topics that can be undeleted, by deletedKey.
 	deleted sorted.Map[*Topic]
 	// formerNames has a topic under the alias of each of its Deletions.
@@ -101,6 +103,10 @@ type Topic struct {
 	Mirror *message.MirroredTopic
 	// Deletions are as in message.TopicNameRecord. They stay after an undelete.
 	Deletions []message.Deletion
+	// IDName is the only name under which clients see ID; empty: any. See PublicID.
+	IDName string
+	// otherID is the public id if that differs from ID, and else zero.
+	otherID message.TopicID
 }
 
 // Partition is the state of one partition.
@@ -158,6 +164,7 @@ func Empty() *Image {
 		Leader:         message.NoNode,
 		topics:         sorted.NewMap[*Topic](),
 		topicsByID:     sorted.NewMap[*Topic](),
+		otherIDs:       sorted.NewMap[*Topic](),
 		deleted:        sorted.NewMap[*Topic](),
 		formerNames:    sorted.NewMap[*Topic](),
 		collisionNames: sorted.NewMap[string](),
@@ -303,10 +310,10 @@ func (i *Image) Eligible(p *Partition, n message.NodeID) bool {
 }
 
 // Reassigning returns the partitions that are being reassigned, with their topics, in order
-// (KIP-455).
+// (KIP-455). The topics may be deleted.
 func (i *Image) Reassigning() iter.Seq2[*Topic, int32] {
 	return func(yield func(*Topic, int32) bool) {
-		for t := range i.Topics() {
+		for t := range i.StoredTopics() {
 			for n := range t.Partitions {
 				if t.Partitions[n].Reassigning() && !yield(t, int32(n)) {
 					return
@@ -314,6 +321,21 @@ func (i *Image) Reassigning() iter.Seq2[*Topic, int32] {
 			}
 		}
 	}
+}
+
+// CatchingUp returns how many replicas of a node are out of sync although they have a leader,
+// without those that are being moved. A node is not ready until there are none. Deleted topics
+// count, or replacing one ready node after the other would remove their last copies.
+func (i *Image) CatchingUp(n message.NodeID) (count int) {
+	for t := range i.StoredTopics() {
+		for at := range t.Partitions {
+			p := &t.Partitions[at]
+			if p.Leader != message.NoNode && p.IsReplica(n) && !p.InSync(n) && !p.Reassigning() {
+				count++
+			}
+		}
+	}
+	return count
 }
 
 // Offline returns those of the nodes that are not alive.

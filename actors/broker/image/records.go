@@ -51,6 +51,9 @@ func (t *Topic) records(to []message.MetadataRecord) []message.MetadataRecord {
 	if len(t.Deletions) > 0 {
 		to = append(to, &message.TopicNameRecord{ID: t.ID, Name: t.Name, Deletions: t.Deletions})
 	}
+	if t.IDName != "" {
+		to = append(to, &message.IDNameRecord{ID: t.ID, Name: t.IDName})
+	}
 	if t.RestoredFrom != "" {
 		to = append(to, &message.RestoreRecord{Topic: t.ID, Source: t.RestoredFrom, Restoring: t.Restoring})
 	}

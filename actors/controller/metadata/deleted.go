@@ -6,7 +6,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
@@ -31,25 +30,12 @@ func deletionRecord(t *task, topic *image.Topic, m *message.DeleteTopics) messag
 // purgeDeleted purges a topic by its alias, unless it was undeleted meanwhile.
 func purgeDeleted(t *task, alias string) message.Problem {
 	topic := t.image().TopicOrAlias(alias)
-	if topic == nil || topic.Name != alias {
+	name, _, _ := protocol.SplitAlias(alias)
+	if topic == nil || !topic.IsDeleted() || topic.Deletion().Name != name {
 		return refuse(message.UnknownTopicOrPartition, "The topic was purged or undeleted.")
 	}
 	t.apply(&message.TopicRemoved{ID: topic.ID})
 	return message.Problem{}
-}
-
-// purgeExcess purges the oldest deleted topics beyond their cap, except those of this request.
-func purgeExcess(t *task) {
-	var records []message.MetadataRecord
-	excess := t.image().DeletedPartitionCount() - int(t.layers().Number(setting.DeletedTopicPartitions))
-	for topic := range t.image().DeletedTopics() {
-		if excess <= 0 || topic.Deletion().Index == t.index {
-			break
-		}
-		excess -= len(topic.Partitions)
-		records = append(records, &message.TopicRemoved{ID: topic.ID})
-	}
-	t.apply(records...)
 }
 
 // AgeDeleted advances the deletion clock, and purges the expired topics. It has no answer.

@@ -18,7 +18,6 @@ func (t *task) deleteTopics(m *message.DeleteTopics) *message.TopicsDeleted {
 		}
 	}
 	allowed := t.layers().Bool("delete.topic.enable") || m.Purge == message.PurgeForSpace
-	kept := t.image().DeletedPartitionCount()
 	for i, ref := range m.Topics {
 		r := &answer.Results[i]
 		r.TopicRef = ref
@@ -36,9 +35,6 @@ func (t *task) deleteTopics(m *message.DeleteTopics) *message.TopicsDeleted {
 		default:
 			r.TopicRef, r.Problem = t.deleteTopic(ref, m)
 		}
-	}
-	if t.image().DeletedPartitionCount() > kept {
-		purgeExcess(t)
 	}
 	return answer
 }
@@ -59,7 +55,7 @@ func (t *task) deleteTopic(ref message.TopicRef, m *message.DeleteTopics) (messa
 		return ref, refuse(message.PolicyViolation, "The deletion is refused, because %s.", why)
 	}
 	t.apply(t.historyOfCopies(topic.Name)...)
-	ref = message.TopicRef{Name: topic.Name, ID: topic.ID}
+	ref = message.TopicRef{Name: topic.Name, ID: topic.PublicID()}
 	t.apply(deletionRecord(t, topic, m))
 	return ref, message.Problem{}
 }
@@ -74,5 +70,5 @@ func (t *task) findTopic(ref message.TopicRef) (*image.Topic, message.Problem) {
 	case ref.Name != "":
 		return t.image().Topic(ref.Name), refuse(message.UnknownTopicOrPartition, "This server does not host this topic-partition.")
 	}
-	return t.image().TopicByID(ref.ID), refuse(message.UnknownTopicID, "This server does not host this topic ID.")
+	return t.image().TopicByPublicID(ref.ID), refuse(message.UnknownTopicID, "This server does not host this topic ID.")
 }

@@ -103,6 +103,8 @@ func (b *StateMachine) Decide(proposed *image.Image, index int64, request any) (
 		m.decide(t)
 	case *AgeDeleted:
 		m.decide(t)
+	case *PurgeExcess:
+		m.decide(t)
 	case *RaiseLevel:
 		t.raiseLevel()
 	default:

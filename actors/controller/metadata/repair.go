@@ -141,7 +141,7 @@ func isBalancing(img *image.Image) bool {
 		for name := range strings.SplitSeq(img.Config(message.ResourceBroker, image.BrokerName(b.ID))[setting.BalanceReplicas], ",") {
 			topicName, number, _ := strings.Cut(strings.TrimSpace(name), "/")
 			index, err := strconv.ParseInt(number, 10, 32)
-			if topic := img.Topic(topicName); err == nil && topic != nil {
+			if topic := img.TopicOrAlias(topicName); err == nil && topic != nil {
 				if p := topic.Partition(int32(index)); p != nil && p.Placement != message.MovingForRepair && slices.Contains(p.Adding, b.ID) {
 					return true
 				}
@@ -164,7 +164,7 @@ func (r *RepairRacks) scanIfDue(t *task, receivers []message.NodeID) {
 	r.waiting = nil
 	r.replicas = map[message.NodeID]int{}
 	layout := r.layout(img, receivers)
-	for topic := range img.Topics() {
+	for topic := range img.StoredTopics() {
 		for i := range topic.Partitions {
 			p := &topic.Partitions[i]
 			for _, n := range p.Replicas {

@@ -103,7 +103,7 @@ func checkRestored(r *message.RestoredTopic) message.Problem {
 // sources name the old one. It is not used twice in a cluster, since a node may have files of it.
 func (t *task) restoredID(old message.TopicID) message.TopicID {
 	img := t.image()
-	if old.IsZero() || img.StoredTopic(old) != nil || img.Recoveries() > 0 {
+	if old.IsZero() || img.StoredTopicByAnyID(old) != nil || img.Recoveries() > 0 {
 		return t.newUUID()
 	}
 	for removed := range img.RemovedTopics() {

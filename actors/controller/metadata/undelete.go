@@ -25,7 +25,7 @@ type undeletion struct {
 // undeleteTopic gives a deleted topic a name again. A repeated request succeeds without a change.
 func undeleteTopic(t *task, m *message.UndeleteTopic) *message.TopicUndeleted {
 	answer := &message.TopicUndeleted{RetentionMillis: -1, RetentionBytes: -1}
-	switch topic := t.image().StoredTopic(m.ID); {
+	switch topic := t.image().StoredTopicByAnyID(m.ID); {
 	case topic == nil:
 		answer.Problem = refuse(message.UnknownTopicID, "The topic was purged.")
 	case topic.IsDeleted():
@@ -48,6 +48,7 @@ func (u undeletion) decide() message.Problem {
 	if p.Code != message.OK {
 		return p
 	}
+	u.separateIDs()
 	t.collect(&message.TopicNameRecord{ID: u.topic.ID, Name: name, Deletions: u.topic.Deletions})
 	t.collectConfigChanges(message.Resource{Kind: message.ResourceTopic, Name: name}, own, next)
 	if former := u.topic.Deletion().Name; name != former {
@@ -62,6 +63,19 @@ func (u undeletion) decide() message.Problem {
 	}
 	u.reportRetention(setting.TopicFrom(next, t.layers()))
 	return message.Problem{}
+}
+
+// separateIDs keeps the id that clients know from serving a new name. An older level cannot.
+func (u undeletion) separateIDs() {
+	former := u.topic.Deletion().Name
+	switch {
+	case u.request.Name == former, u.topic.IDName != "":
+	case u.task.image().Level() >= message.Level7:
+		u.task.collect(&message.IDNameRecord{ID: u.topic.ID, Name: former})
+	default:
+		u.warn("below feature level %d the topic keeps its ID, so clients that have used %s since before its "+
+			"deletion may use %s instead: stop them first", message.Level7, former, u.request.Name)
+	}
 }
 
 // checkName refuses a name that is taken, or that the ACLs protect less than the former one.
@@ -106,7 +120,11 @@ func (u undeletion) settings(own image.Overrides) (image.Overrides, message.Prob
 	if p := t.checkNewConfigs(u.request.Configs); p.Code != message.OK {
 		return nil, p
 	}
-	next := u.withoutTakenSubjects(own)
+	next, p := u.renameBucket(own)
+	if p.Code != message.OK {
+		return nil, p
+	}
+	next = u.withoutTakenSubjects(next)
 	for _, c := range u.request.Configs {
 		if !slices.Contains(undeleteSettings, c.Name) {
 			return nil, refuse(message.InvalidConfig, "An undelete can only set %s: change %s afterwards.",

@@ -2,7 +2,9 @@ package metadata
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -90,12 +92,115 @@ func TestU9TenThousandCyclesStayWithinTheCap(t *testing.T) {
 	var all []*image.Topic
 	for range 10_000 {
 		all = append(all, c.createAndDelete("churn"))
+		if len(all)%100 == 0 {
+			c.purgeExcess(nil)
+		}
 	}
 	if !slices.Equal(slices.Collect(c.image.DeletedTopics()), all[5000:]) {
 		t.Errorf("%d partitions are kept, want the newest 5,000", c.image.DeletedPartitionCount())
 	}
 	c.ask(&message.CreateTopics{Topics: []message.NewTopic{{Name: "wide", Partitions: 6000, ReplicationFactor: 1}}})
-	if c.createAndDelete("wide") == nil || c.image.DeletedPartitionCount() != 6000 {
+	wide := c.createAndDelete("wide")
+	c.purgeExcess(nil)
+	if c.image.StoredTopic(wide.ID) == nil || c.image.DeletedPartitionCount() != 6000 {
 		t.Errorf("%d partitions are kept, want those of the latest request", c.image.DeletedPartitionCount())
+	}
+}
+
+// purgeExcess takes the topics that worths lacks, by their last names, for empty ones.
+func (c streamCluster) purgeExcess(worths map[string]Worth) (kept []string) {
+	m := &PurgeExcess{Worths: map[message.TopicID]Worth{}}
+	for t := range c.image.DeletedTopics() {
+		m.Worths[t.ID] = worths[t.Deletion().Name]
+	}
+	c.ask(m)
+	for t := range c.image.DeletedTopics() {
+		kept = append(kept, t.Deletion().Name)
+	}
+	return kept
+}
+
+func TestTheCapPurgesTopicsOfLeastWorthFirst(t *testing.T) {
+	c := newStreamCluster(t, 0)
+	names := []string{"large", "larger", "unknown", "small", "load-test", "test", "empty", "latest"}
+	worths := map[string]Worth{"large": {Records: 5000}, "larger": {Records: 1e9}, "unknown": {Records: UnknownRecords},
+		"small": {Records: 10}, "load-test": {1e6, true}, "test": {500, true}, "latest": {Records: 5000}}
+	for _, name := range names {
+		c.createAndDelete(name)
+	}
+	for _, next := range []string{"empty", "test", "small", "load-test", "large", "larger", "unknown"} {
+		names = slices.DeleteFunc(names, func(name string) bool { return name == next })
+		c.capDeleted(len(names))
+		if kept := c.purgeExcess(worths); !slices.Equal(kept, names) {
+			t.Fatalf("kept %v, want %v", kept, names)
+		}
+	}
+}
+
+func (c streamCluster) capDeleted(partitions int) {
+	c.image, _, _ = c.image.Apply(c.image.Index+1, &message.ConfigRecord{
+		Resource: message.Resource{Kind: message.ResourceBroker},
+		Key:      "deleted.topic.max.partitions", Value: new(strconv.Itoa(partitions))})
+}
+
+func TestOneLargeCleanupDisplacesNoValuableTopic(t *testing.T) {
+	c := newStreamCluster(t, 0)
+	c.capDeleted(3)
+	c.createAndDelete("orders")
+	c.createAndDelete("scratch")
+	c.ask(&message.CreateTopics{Topics: []message.NewTopic{{Name: "wide", Partitions: 9, ReplicationFactor: 1}}})
+	c.createAndDelete("wide")
+	kept := c.purgeExcess(map[string]Worth{"orders": {Records: 50}})
+	if !slices.Equal(kept, []string{"orders", "wide"}) {
+		t.Errorf("kept %v", kept)
+	}
+}
+
+func TestEachNameHasItsOwnID(t *testing.T) {
+	c := newStreamCluster(t, 0)
+	topic := c.createAndDelete("a")
+	ids := map[string]message.TopicID{"a": topic.ID}
+	for _, name := range []string{"b", "c", "a", "b", "b", "a"} {
+		if code := c.undelete(topic, name); code != message.OK {
+			t.Fatalf("%s: code %d", name, code)
+		}
+		records, _ := message.DecodeMetadata(message.EncodeMetadata(c.image.Records()))
+		restarted, _, _ := image.Empty().Apply(c.image.Index, records...)
+		ids[name] = cmp.Or(ids[name], c.image.Topic(name).PublicID())
+		for of, id := range ids {
+			if serves := c.image.TopicByPublicID(id) != nil; serves != (of == name) ||
+				serves != (restarted.TopicByPublicID(id) != nil) {
+				t.Fatalf("as %s, the id of %s serves: %t", name, of, serves)
+			}
+			if of != name {
+				c.ask(&message.DeleteTopics{Topics: []message.TopicRef{{ID: id}}})
+			}
+		}
+		if c.image.Topic(name) == nil {
+			t.Fatalf("%s was deleted by the id of another name", name)
+		}
+		c.ask(&message.DeleteTopics{Topics: []message.TopicRef{{ID: ids[name]}}})
+		if c.image.Topic(name) != nil || c.image.TopicByPublicID(ids[name]) != nil {
+			t.Fatalf("%s is not deleted by its id", name)
+		}
+	}
+}
+
+func TestANewNameAtLevel6KeepsTheIDAndWarns(t *testing.T) {
+	c := newStreamCluster(t, message.Level6)
+	topic := c.createAndDelete("a")
+	request := &message.UndeleteTopic{TopicRef: message.TopicRef{ID: topic.ID, Name: "b"}}
+	answer := c.ask(request).(*message.TopicUndeleted)
+	if answer.Code != message.OK || len(answer.Warnings) != 1 || c.image.Topic("b").PublicID() != topic.ID {
+		t.Fatalf("%+v", answer)
+	}
+	c.start(1, 0)
+	c.ask(&Unfence{Node: 1, Epoch: c.image.Broker(1).Epoch})
+	if c.image.Level() < message.Level7 || c.image.Topic("b").PublicID() != topic.ID {
+		t.Fatalf("at level %d the topic is %+v", c.image.Level(), c.image.Topic("b"))
+	}
+	c.remove("b")
+	if c.undelete(topic, "a") != message.OK || c.image.TopicByPublicID(topic.ID) != nil {
+		t.Error("the id that clients know as that of b serves a")
 	}
 }

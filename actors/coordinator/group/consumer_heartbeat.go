@@ -112,7 +112,9 @@ func (g *Groups) consumerHeartbeat(now time.Time, m *message.ConsumerGroupHeartb
 	g.setConsumerTimer(o, c)
 	answer := &message.ConsumerGroupHeartbeatResponse{Member: c.id, MemberEpoch: c.epoch, HeartbeatInterval: interval}
 	full := m.RebalanceTimeout >= 0 && (m.Topics != nil || m.Pattern != nil) && m.OwnedPartitions != nil
-	if m.MemberEpoch == message.JoinMemberEpoch || full || !samePartitions(before, c.assigned) {
+	// A topic that has returned under another name has the same partitions, and a new public id.
+	mayHaveNewIDs := m.MemberEpoch != c.epoch && g.image.HasRenamedTopic(c.assigned)
+	if m.MemberEpoch == message.JoinMemberEpoch || full || mayHaveNewIDs || !samePartitions(before, c.assigned) {
 		answer.HasAssignment = true
 		answer.Assignment = c.assigned
 	}

@@ -131,7 +131,7 @@ func (g *Group) Heartbeat(e membership.Env, q *message.ShareGroupHeartbeat) *mes
 	sends := q.Topics != nil || q.MemberEpoch != m.epoch
 	if m.epoch != g.epoch {
 		next := g.assignment(e, m)
-		sends = sends || !slices.Equal(next, m.assigned)
+		sends = sends || !slices.Equal(next, m.assigned) || e.Image.HasRenamedTopic(next)
 		m.assigned = next
 		m.previousEpoch = q.MemberEpoch
 		m.epoch = g.epoch

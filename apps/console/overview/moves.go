@@ -13,7 +13,8 @@ func measureMoves(r *web.Request, cluster *admin.Cluster) []admin.MoveProgress {
 	if cluster == nil {
 		return nil
 	}
-	moves, _ := r.Admin().MeasureMoves(r.Context(), cluster.Partitions) // then they have no bytes
+	// After an error the moves have no bytes.
+	moves, _ := r.Admin().MeasureMoves(r.Context(), cluster.StoredPartitions())
 	return moves
 }
 
@@ -21,7 +22,7 @@ func movesTable(r *web.Request, moves []admin.MoveProgress) *web.Table {
 	type column = web.Column[admin.MoveProgress]
 	table := web.NewTable(r, "moves", moves,
 		column{Name: "Partition", Cell: func(m admin.MoveProgress) web.Cell {
-			return web.Name(m.Name(), web.URL("partitions", "topic", m.Topic))
+			return partitionCell(m.Partition)
 		}},
 		column{Name: "From", Minor: true, Cell: func(m admin.MoveProgress) web.Cell {
 			return nodeLinks(m.Removing...)

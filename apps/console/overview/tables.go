@@ -188,13 +188,21 @@ func lagSeconds(l vitals.GroupLag) web.Cell {
 	return lag.AtLeast(web.Measure(l.Seconds, history.Seconds(l.Seconds)), l.AtLeast)
 }
 
+// partitionCell links to the partitions of a topic, or to the list of deleted topics.
+func partitionCell(p admin.Partition) web.Cell {
+	if p.IsDeleted() {
+		return web.Name(p.Name(), web.URL("deleted-topics"))
+	}
+	return web.Name(p.Name(), web.URL("partitions", "topic", p.Topic))
+}
+
 // riskTable lists the partitions that lack a leader or a replica in sync; nil if there are none.
 func riskTable(r *web.Request, cluster *admin.Cluster) *web.Table {
 	if cluster == nil {
 		return nil
 	}
 	var rows []admin.Partition
-	for _, p := range cluster.Partitions {
+	for _, p := range cluster.StoredPartitions() {
 		if p.Leaderless() || p.UnderReplicated() {
 			rows = append(rows, p)
 		}
@@ -208,7 +216,7 @@ func riskTable(r *web.Request, cluster *admin.Cluster) *web.Table {
 	type column = web.Column[admin.Partition]
 	table := web.NewTable(r, "partitions", rows,
 		column{Name: "Partition", Cell: func(p admin.Partition) web.Cell {
-			return web.Name(p.Name(), web.URL("partitions", "topic", p.Topic))
+			return partitionCell(p)
 		}},
 		column{Name: "Risk", Searched: true, Cell: riskCell},
 		column{Name: "Leader", Minor: true, Cell: func(p admin.Partition) web.Cell { return nodeLinks(p.Leader) }},

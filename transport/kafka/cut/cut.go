@@ -8,6 +8,7 @@
 package cut
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -133,7 +134,12 @@ type Topic struct {
 	Compacted         bool              `json:"compacted,omitempty"`
 	Mirrored          bool              `json:"mirrored,omitempty"`
 	Partitions        []Partition       `json:"partitions"`
+	// OtherID is the id in Kafka's protocol if that differs from ID, and else zero.
+	OtherID message.TopicID `json:"other_id,omitzero"`
 }
+
+// PublicID returns the topic's id in Kafka's protocol.
+func (t *Topic) PublicID() message.TopicID { return cmp.Or(t.OtherID, t.ID) }
 
 // Partition is a partition of the cluster.
 type Partition struct {

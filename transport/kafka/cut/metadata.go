@@ -61,6 +61,9 @@ func MetadataOf(img *image.Image, layers setting.Layers) *Metadata {
 
 func (m *Metadata) addTopic(t *image.Topic, own image.Overrides, layers setting.Layers) {
 	topic := Topic{Name: t.Name, ID: t.ID, Configs: own, Compacted: setting.TopicFrom(own, layers).CleanupCompact, Mirrored: t.IsMirrored()}
+	if t.HasOtherID() {
+		topic.OtherID = t.PublicID()
+	}
 	for _, p := range t.Partitions {
 		topic.ReplicationFactor = int16(len(p.Replicas) - len(p.Removing)) // as after a move
 		one := Partition{Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, UncleanEpoch: p.Unclean.Last().LeaderEpoch, Tier: p.Tier}
