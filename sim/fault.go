@@ -24,6 +24,8 @@ type Fault struct {
 	ForMillis int `json:",omitempty"`
 	// Times is a count: the crashes of a crash loop, or the operations that fail.
 	Times int `json:",omitempty"`
+	// InTurn makes a Wipe an operator's replacement of so many nodes, one after the other.
+	InTurn int `json:",omitempty"`
 	// Amount depends on the kind: milliseconds that a clock jumps or drifts in all, milliseconds of
 	// delay on a link, bytes left on a disk, bytes a second on a link, the factor by which a disk
 	// is slower, a bit for each node in the upper half, or milliseconds for which a node has

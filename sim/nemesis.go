@@ -163,7 +163,11 @@ func (n *nemesis) inject(f Fault) {
 	case Blackout:
 		n.blackout(duration)
 	case Wipe:
-		n.wipe(h, duration)
+		if f.InTurn > 0 {
+			n.replaceInTurn(h, f.InTurn, duration)
+		} else {
+			n.wipe(h, duration)
+		}
 	case Replace:
 		n.replace(h, f, duration)
 	case Rollback:

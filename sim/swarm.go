@@ -38,6 +38,7 @@ func DrawSwarm(seed uint64, nodes int, mix Mix) *Scenario {
 		{0, s.drawHabits},
 		{WithPassingFaults, s.addFileLoss},
 		{WithUndelete, s.addUndelete},
+		{WithPassingFaults, s.addReplacements},
 	} {
 		if mix.Has(step.needs) {
 			step.draw(stream(seed, fmt.Sprint("swarm/", i)))
@@ -213,6 +214,7 @@ func (s swarm) addUndelete(r *rand.Rand) {
 	c := workload.Spec{Name: "undeleter", Kind: workload.Undeleter, Group: "undo", Copies: s.replicas(),
 		PaceMillis: 200, PatienceMillis: 2000, WaitMillis: 3000, MaxBytes: 1 << 20, Version: int16(1 + r.IntN(2)),
 		Tiered: s.hasStore() && r.IntN(2) == 0, FullDisks: s.hasFault(Full)}
+	c.KeepsIDs = stream(s.Seed, "swarm/topic-ids").IntN(4) > 0
 	c.MovesDeleted = s.Lasting == nil && s.Racks == nil
 	if s.Lasting != nil {
 		c = s.steady(c, message.NodeID(1+r.IntN(s.Nodes)))

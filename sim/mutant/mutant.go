@@ -379,6 +379,8 @@ var All = []Mutant{
 	{"early-purge", Swarm, "A deleted topic is purged after half of its time."},
 	{"deleted-gets-no-marker", Swarm, "A transaction that is open at a deletion never ends in that topic."},
 	{"deletion-drops-pending-offset", Swarm, "A transaction's offset is lost if its topic is deleted meanwhile."},
+	{"id-serves-new-name", Swarm, "A topic that is undeleted under another name keeps the id that clients know."},
+	{"ready-without-deleted", Swarm, "A replaced node is ready before it has copied the deleted topics."},
 }
 
 // Exists reports whether there is a mutant of that name.

@@ -174,6 +174,9 @@ func (p *chainClient) createNamed(names ...string) {
 			configs = append(configs[:len(configs)-1], [][2]string{{"segment.bytes", "1024"}, {"remote.storage.enable", "true"},
 				{"local.retention.bytes", "0"}}...)
 		}
+		if p.spec.Throttled {
+			configs = append(configs, [2]string{"follower.replication.throttled.replicas", "*"})
+		}
 		for _, c := range configs {
 			t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: c[0], Value: &c[1]})
 		}
@@ -314,10 +317,12 @@ func numbersOf(b record.Batch, from int64) (numbers []int64) {
 // transactor is a client with a transactional id.
 type transactor struct {
 	chainClient
-	id        string
-	producer  int64
-	epoch     int16
-	sequences map[chainPartition]int32
+	// producesTo is the id of its only topic if it produces by id, and else zero.
+	producesTo message.TopicID
+	id         string
+	producer   int64
+	epoch      int16
+	sequences  map[chainPartition]int32
 
 	soleOwner  bool // no other client has its transactional id
 	epochKnown bool // its epoch is the last one that was assigned
@@ -438,11 +443,18 @@ func (t *transactor) writeNumbers(to chainPartition, numbers []int64, then func(
 	t.produce(to, batch, then)
 }
 
+// produceByID is the first version of Produce that names topics by id.
+const produceByID = 13
+
 func (t *transactor) produce(to chainPartition, batch record.Batch, then func()) {
 	req := t.produceRequest(to, batch)
 	req.TransactionID = &t.id
 	if t.isVersion2() {
 		req.Version = 12
+	}
+	if t.isVersion2() && !t.producesTo.IsZero() {
+		req.Version = produceByID
+		req.Topics[0].TopicID = t.producesTo
 	}
 	sendRequest(&t.chainClient, t.connectionTo(t.leaders[to]), req, func(r *kmsg.ProduceResponse) {
 		t.handleCode(produceCode(r), func() { t.produce(to, batch, then) }, then)

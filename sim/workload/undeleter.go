@@ -1,7 +1,9 @@
 package workload
 
 import (
+	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -9,6 +11,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/protocol"
+	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/sim/check"
 )
 
@@ -27,6 +30,10 @@ type undeleter struct {
 	copier
 	// topic is zero until it is created, and after a purge.
 	topic message.TopicID
+	// public is the id by which clients know the topic, and former the one before it; zero: none.
+	public, former message.TopicID
+	// mayHaveOtherID is set after the topic was found under an earlier name.
+	mayHaveOtherID bool
 	// names counts the names so far. The client uses none that another topic may have.
 	names, decoys int
 	// existedAt is a time at or after which the topic was not deleted.
@@ -52,17 +59,25 @@ func newUndeleter(w World, h *check.History, s Spec) *undeleter {
 
 func (u *undeleter) takeNextName() {
 	u.names++
+	u.former = u.public
 	u.chain = &check.Chain{Name: fmt.Sprint(u.spec.Group, "-", u.names), Partitions: 1}
 }
 
-// findTopic calls then with the id of the topic that has the present name; zero if there is none.
+// findTopic calls then with the stored id of the topic with the present name; zero: none.
 func (u *undeleter) findTopic(then func(message.TopicID)) {
 	sendRequest(&u.chainClient, u.anyNode(), metadataRequest(), func(r *kmsg.MetadataResponse) {
 		u.noteLeaders(r)
 		var id message.TopicID
 		for _, t := range r.Topics {
+			stored := t.TopicID
+			if other, _ := protocol.Field(&t.UnknownTags, protocol.StoredIDTag); other != nil {
+				stored = message.TopicID(other)
+			}
+			if stored == u.topic {
+				u.public = t.TopicID
+			}
 			if t.Topic != nil && *t.Topic == u.input(0).topic {
-				id = t.TopicID
+				id = stored
 			}
 		}
 		then(id)
@@ -77,6 +92,7 @@ func (u *undeleter) create(id message.TopicID) {
 		u.createNamed(u.input(0).topic)
 	default:
 		u.topic = id
+		u.public = id
 		u.existedAt = u.world.Now()
 		u.committed = nil
 		u.takeNextName() // a late request may create the first name again
@@ -106,9 +122,10 @@ func (u *undeleter) undelete() {
 		switch message.Code(reply.Code) {
 		case message.OK:
 			u.existedAt = sent
+			u.mayHaveOtherID = false
 			u.findTopic(u.connect)
 		case message.InvalidRequest: // it has an earlier name
-			u.delete(u.restart)
+			u.deleteEarlier()
 		case message.UnknownTopicID:
 			u.purged()
 		default:
@@ -117,11 +134,23 @@ func (u *undeleter) undelete() {
 	})
 }
 
+// deleteEarlier deletes the topic, which has an earlier name. If that has failed before, a late
+// undelete may have given it the id of yet another name.
+func (u *undeleter) deleteEarlier() {
+	if u.mayHaveOtherID {
+		u.findTopic(func(message.TopicID) { u.delete(u.restart) })
+		return
+	}
+	u.mayHaveOtherID = true
+	u.delete(u.restart)
+}
+
 func (u *undeleter) purged() {
 	if kept := u.world.Now() - u.existedAt; kept < DeletedRetention && !u.spec.FullDisks {
 		u.history.Fail(check.DeletedTopicsReturn, "%s was purged within %v.", u.input(0).topic, kept)
 	}
 	u.topic = message.TopicID{}
+	u.public = message.TopicID{}
 	u.takeNextName()
 	u.restart()
 }
@@ -166,12 +195,39 @@ func (u *undeleter) checkRecords(offset, from int64, read []int64) {
 		case u.healing:
 			u.isDone = true
 		default:
-			u.write()
+			u.writeByFormerID(u.write)
 		}
 	})
 }
 
+// writeByFormerID is a producer that has kept the id of the topic's last name.
+// The leader has just served the present name, which only a late deletion could take away.
+func (u *undeleter) writeByFormerID(then func()) {
+	if !u.spec.KeepsIDs || u.former.IsZero() || u.unanswered > 0 {
+		then()
+		return
+	}
+	b := record.NewBuilder(0)
+	b.Add(u.world.Millis(), nil, binary.BigEndian.AppendUint64(nil, math.MaxUint64)) // it reads as -1
+	batch, err := b.Build(nil)
+	if err != nil {
+		panic("workload: " + err.Error())
+	}
+	req := u.produceRequest(u.input(0), batch)
+	req.Version = produceByID
+	req.Topics[0].TopicID = u.former
+	sendRequest(&u.chainClient, u.connectionTo(u.leaders[u.input(0)]), req, func(r *kmsg.ProduceResponse) {
+		if produceCode(r) == message.OK {
+			u.history.Fail(check.IDsKeepTheirNames, "A record for an earlier name was written to %s.", u.input(0).topic)
+		}
+		then()
+	})
+}
+
 func (u *undeleter) write() {
+	if u.spec.KeepsIDs {
+		u.producesTo = u.public
+	}
 	u.number++
 	end := func(then func()) {
 		commits := !u.oneIn(4)
@@ -199,7 +255,7 @@ func (u *undeleter) delete(then func()) {
 	req := kmsg.NewPtrDeleteTopicsRequest()
 	req.Version = 6
 	req.TimeoutMillis = int32(u.spec.PatienceMillis)
-	req.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: u.topic}}
+	req.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: u.public}}
 	u.unanswered++
 	sendRequest(&u.chainClient, u.anyNode(), req, func(r *kmsg.DeleteTopicsResponse) {
 		if r.Topics[0].ErrorCode == 0 {

@@ -146,6 +146,10 @@ type Spec struct {
 	Version int16
 	// MovesDeleted has an Undeleter move the replicas of its topic while that is deleted.
 	MovesDeleted bool `json:",omitempty"`
+	// KeepsIDs has an Undeleter produce by topic id, also by the id of an earlier name.
+	KeepsIDs bool `json:",omitempty"`
+	// Throttled has the followers of an Undeleter's topics catch up at the throttled rate.
+	Throttled bool `json:",omitempty"`
 	// FullDisks is set for an Undeleter if disks run short, so that its topic may be purged early.
 	FullDisks bool `json:",omitempty"`
 }
