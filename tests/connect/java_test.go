@@ -43,7 +43,7 @@ func workerProperties(t *testing.T, brokers, address string) string {
 
 // startJavaCluster starts a distributed worker of Java's Connect, with Debezium's connectors.
 func startJavaCluster(t *testing.T, brokers string) workerProcess {
-	address, run := freeAddress(t), filepath.Join(broker.KafkaTools(t), "run-class.sh")
+	address, run := freeAddress(t), filepath.Join(broker.KafkaTools(t), "run-connect.sh")
 	properties := workerProperties(t, brokers, address)
 	p := startProcess(t, func() *exec.Cmd {
 		return exec.Command(run, "org.apache.kafka.connect.cli.ConnectDistributed", properties)

@@ -74,7 +74,10 @@ func startJava(t *testing.T, brokers, plugins string, settings ...string) worker
 		"key.converter=org.apache.kafka.connect.json.JsonConverter",
 		"value.converter=org.apache.kafka.connect.json.JsonConverter")
 	must(t, os.WriteFile(properties, []byte(strings.Join(settings, "\n")), 0o600))
-	p := startProcess(t, func() *exec.Cmd { return exec.Command("../peers/kafka", "connect-standalone", properties) })
+	p := startProcess(t, func() *exec.Cmd {
+		// Maven Central has no file connectors of a later release.
+		return exec.Command("env", "KAFKA_VERSION=4.3.1", "../peers/kafka", "connect-standalone", properties)
+	})
 	return workerProcess{p, awaitREST(t, address)}
 }
 
