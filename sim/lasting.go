@@ -31,6 +31,8 @@ type Lasting struct {
 	EndsOthers bool `json:",omitempty"`
 	// Remedy is the client that frees full disks; empty: the topic's own retention does.
 	Remedy workload.Kind `json:",omitempty"`
+	// Maintenance follows once all clients are served; empty: none.
+	Maintenance Maintenance `json:",omitempty"`
 }
 
 // Faults that only exist as lasting ones.
@@ -68,6 +70,7 @@ func DrawLasting(seed uint64, nodes int) *Scenario {
 	s.drawLastingClients(stream(seed, "lasting/clients"))
 	s.drawLastingTopic(stream(seed, "lasting/topic"))
 	s.drawEarlierFaults(stream(seed, "lasting/earlier"))
+	s.drawMaintenance(stream(seed, "lasting/maintenance"))
 	return s
 }
 

@@ -85,7 +85,7 @@ func (r *lastingRun) noteAck(b *check.Batch) {
 
 // checkChange checks a change of a partition's leader or ISR while the fault lasts.
 func (r *lastingRun) checkChange(topic *image.Topic, index int, was, p *image.Partition) {
-	if r == nil || r.faulty == nil || was.LeaderEpoch < 0 {
+	if r == nil || r.faulty == nil || r.isMaintained || was.LeaderEpoch < 0 {
 		return
 	}
 	t, node, id := r.trial, r.faulty[0].ID, topic.PartitionID(int32(index))

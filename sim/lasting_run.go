@@ -50,6 +50,8 @@ type lastingRun struct {
 	filledAt time.Duration
 	// lettersWithRoom is the size of the dead letters before another program fills the disks.
 	lettersWithRoom int64
+	// isMaintained is set from the clean stop of a healthy node on, which changes leaders and ISRs.
+	isMaintained bool
 }
 
 // newLastingRun sets up the disks and the network; nil in a world without a lasting fault.
@@ -90,6 +92,7 @@ func (r *lastingRun) run() {
 		r.fillAndFree()
 	} else {
 		r.outlast()
+		r.maintain()
 	}
 	r.endFault()
 }

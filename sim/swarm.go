@@ -39,6 +39,9 @@ func DrawSwarm(seed uint64, nodes int, mix Mix) *Scenario {
 		{WithPassingFaults, s.addFileLoss},
 		{WithUndelete, s.addUndelete},
 		{WithPassingFaults, s.addReplacements},
+		{WithLastingFault, s.drawMaintenance},
+		{WithPassingFaults, s.needEveryReplica},
+		{WithPassingFaults, s.addBacklog},
 	} {
 		if mix.Has(step.needs) {
 			step.draw(stream(seed, fmt.Sprint("swarm/", i)))
@@ -51,6 +54,7 @@ func (s swarm) replicas() int { return min(s.Nodes, 3) }
 
 // drawNodes draws the size of the cluster, its racks, and its timeouts or its lasting fault.
 func (s swarm) drawNodes(r *rand.Rand) {
+	mayGrow := s.Nodes == 0
 	if s.mix.Has(WithRacks) && s.Nodes < len(rackNames) {
 		s.Nodes = pickInt(r, 3, 3, 5, 6)
 	}
@@ -59,6 +63,7 @@ func (s swarm) drawNodes(r *rand.Rand) {
 		s.Lasting = &Lasting{EndsOthers: true}
 		s.drawLastingFault(r)
 		s.drawLastingThrottle(stream(s.Seed, "swarm/throttle"))
+		s.drawControllerCut(stream(s.Seed, "swarm/cut"), mayGrow)
 	} else {
 		if s.Nodes == 0 {
 			s.Nodes = pickInt(r, 1, 3, 3, 3, 3, 4, 5)
@@ -206,6 +211,35 @@ func (s swarm) addFileLoss(r *rand.Rand) {
 			f.Path = pick(r, "", ".txnindex")
 		}
 	}
+}
+
+// needEveryReplica lets min.insync.replicas need the replica that loses a file, in half of the
+// worlds that have one. It must then heal within the ISR.
+func (s swarm) needEveryReplica(r *rand.Rand) {
+	if s.Lasting != nil || s.Racks != nil || !s.hasFault(fileLosses...) || r.IntN(2) == 0 {
+		return
+	}
+	for _, t := range s.Topics {
+		t.Configs["min.insync.replicas"] = fmt.Sprint(t.Replicas)
+	}
+}
+
+// addBacklog adds a producer that keeps several batches in flight, and a power cut after which one
+// node opens its logs slowly. The batches then wait there together with the followers' fetches.
+func (s swarm) addBacklog(r *rand.Rand) {
+	if s.Lasting != nil || s.Nodes < 3 || s.hasFault(Wipe, Replace) || r.IntN(4) > 0 {
+		return
+	}
+	s.Topics = append(s.Topics, lastingTopic(3, s.replicas()))
+	w := topicWriter("backlog-producer", len(s.Topics)-1, 3)
+	w.InFlight = 5
+	w.PaceMillis = 10
+	w.PatienceMillis = 2000
+	s.Clients = append(s.Clients, w)
+	at := 500 + r.IntN(s.Millis/4)
+	s.Faults = append(s.Faults, Fault{Kind: Blackout, AtMillis: at, ForMillis: 10},
+		Fault{Kind: Slow, AtMillis: at + 20, ForMillis: 3000, Amount: pickInt(r, 10, 30),
+			Node: message.NodeID(1 + r.IntN(s.Nodes))})
 }
 
 // addUndelete keeps deleted topics, also those that other clients delete, and adds an undeleter.

@@ -4,6 +4,8 @@ package check
 var (
 	MajorityServes = invariant("majority-serves",
 		"While the faults of a minority last, every client is served within the bound, wherever it began.")
+	EnoughReplicasServe = invariant("enough-replicas-serve",
+		"If enough replicas are alive and caught up, writes resume within the bound, whoever is fenced or on probation.")
 	RoomToMakeRoom = invariant("room-to-make-room",
 		"With full disks, nodes start, consumers read and commit, and a deletion lets writes go on within the bound.")
 	SlowDiskSetsNoPace = invariant("slow-disk-sets-no-pace",
