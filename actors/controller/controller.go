@@ -141,6 +141,7 @@ type Controller struct {
 	ticking bool
 	// campaignsDue counts the timers of campaignSoon that are running.
 	campaignsDue int
+	leaderless   leaderlessTerms
 	// tickCredit grows by electionTicks with each tick. A tick of raft costs the election timeout.
 	tickCredit uint64
 	preference preference

@@ -12,7 +12,27 @@ import (
 )
 
 // campaign is a message to self: stand for election if there is still no leader.
-type campaign struct{ tries int }
+type campaign struct {
+	tries int
+	// afterRefusal: a voter has refused this node's candidacy.
+	afterRefusal bool
+}
+
+// leaderlessTerms counts the terms that this node has entered since it last knew a leader.
+//
+// A vote counts once it is synced. If a needed voter takes longer for that than the election
+// timeout, each candidate gives up before the vote arrives, and no leader is ever elected. So each
+// failed election doubles the timeout. Only a majority's pre-votes begin a term, so a node that is
+// cut off does not count.
+type leaderlessTerms uint8
+
+// electionBackoffMax is how often the election timeout doubles.
+const electionBackoffMax = 4
+
+func (t *leaderlessTerms) add() { *t = min(*t+1, electionBackoffMax+1) }
+
+// failed is the number of those terms before the present one.
+func (t leaderlessTerms) failed() int { return max(int(t)-1, 0) }
 
 const (
 	// campaignDelayMax bounds the random delay before a voter that has lost the leader campaigns,
@@ -54,7 +74,7 @@ func (k *Controller) electionTimeout(c stage.Context) uint64 {
 	if k.followsOther(c) {
 		timeout = max(timeout, ticksIn(c.Link(k.leader()).Patience))
 	}
-	return timeout
+	return timeout << k.leaderless.failed()
 }
 
 func ticksIn(d time.Duration) uint64 { return uint64(d / tickInterval) }
@@ -83,15 +103,19 @@ func (k *Controller) retrySplitVote(c stage.Context, m *raftpb.Message) {
 		return
 	}
 	if s := k.raft.BasicStatus(); s.RaftState == raft.StateCandidate && s.GetTerm() == m.GetTerm() {
-		k.campaignSoon(c, k.longestRoundTrip(c), 1)
+		k.scheduleCampaign(c, k.longestRoundTrip(c), &campaign{tries: 1, afterRefusal: true})
 	}
 }
 
 // campaignSoon campaigns after a pause, when it is this voter's turn.
 func (k *Controller) campaignSoon(c stage.Context, pause time.Duration, tries int) {
-	if tries > 0 && k.isVoter() {
+	k.scheduleCampaign(c, pause, &campaign{tries: tries})
+}
+
+func (k *Controller) scheduleCampaign(c stage.Context, pause time.Duration, m *campaign) {
+	if m.tries > 0 && k.isVoter() {
 		k.campaignsDue++
-		c.After(pause+k.campaignTurn(c)+time.Duration(c.Rand().Int64N(int64(campaignDelayMax))), &campaign{tries})
+		c.After(pause+k.campaignTurn(c)+time.Duration(c.Rand().Int64N(int64(campaignDelayMax))), m)
 	}
 }
 
@@ -125,9 +149,18 @@ func (k *Controller) campaign(c stage.Context, m *campaign) {
 	if k.leader() != message.NoNode || !k.mayCampaign() {
 		return
 	}
-	if err := k.raft.Campaign(); err != nil {
-		c.Log().Warn("raft: campaign failed", "err", err)
+	if !k.awaitsVotes(m) {
+		if err := k.raft.Campaign(); err != nil {
+			c.Log().Warn("raft: campaign failed", "err", err)
+		}
+		k.processReady(c)
 	}
-	k.processReady(c)
 	k.campaignSoon(c, electionTrips*k.longestRoundTrip(c), m.tries-1)
+}
+
+// awaitsVotes reports whether a campaign would end another election whose votes may still be synced.
+func (k *Controller) awaitsVotes(m *campaign) bool {
+	isSaving := k.store.savedState < k.store.state.number
+	isCandidate := k.raft.BasicStatus().RaftState == raft.StateCandidate && !m.afterRefusal
+	return k.leaderless.failed() > 0 && (isSaving || isCandidate)
 }

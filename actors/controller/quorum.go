@@ -159,6 +159,9 @@ func (k *Controller) roleChanged(c stage.Context, s *raft.SoftState) {
 		}
 		k.readIndexWaiters = nil
 	}
+	if s.Lead != raft.None {
+		k.leaderless = 0
+	}
 	k.image = k.image.WithLeader(nodeID(s.Lead))
 	k.sendImage(c, []image.Change{})
 }

@@ -111,6 +111,9 @@ func (s *store) nextIndex() int64 {
 func (k *Controller) writeStorage(c stage.Context, m *raftpb.Message) {
 	s := &k.store
 	w := storageWrite{entries: m.GetEntries(), responses: m.GetResponses(), state: s.state.number}
+	if m.GetTerm() > s.state.term && k.leader() == message.NoNode {
+		k.leaderless.add()
+	}
 	if m.Term != nil && (m.GetTerm() != s.state.term || m.GetVote() != s.state.vote) {
 		s.state = hardState{s.state.number + 1, m.GetTerm(), m.GetVote(), s.state.confIndex}
 		w.state = s.state.number
