@@ -55,6 +55,7 @@ func (b *Broker) imageChanged(c stage.Context, m *message.ImageChanged) {
 	}
 	if b.partitionsStarted && (!known || slices.ContainsFunc(changes, func(c image.Change) bool { return c.Brokers })) {
 		b.reportLeaderless(c)
+		b.updateKeptOut(c, before)
 	}
 	b.sendTopicsChanged(c, before, changes, known)
 	b.watchPeers(c)
@@ -346,11 +347,16 @@ func (b *Broker) leadership(c stage.Context, t *image.Topic, index int32, config
 	}
 	least := b.image.MinInSync(t, p, b.layers)
 	config.MinInsyncReplicas = int32(least.Replicas)
+	var keptOut []message.NodeID
+	if leader == c.Self().Node {
+		keptOut = b.image.KeptOut(p, least)
+	}
 	return &message.Leadership{
 		TopicName: t.Name, Partitions: len(t.Partitions), Leader: leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
 		Replicas: p.Replicas, ISR: p.ISR, ELR: p.ELR, Config: config, Internal: t.Internal, UncleanEpoch: p.Unclean.Last().LeaderEpoch,
 		TooFewRacks:     !b.image.SpansRacks(p.ISR, least.Racks),
 		OnProbation:     b.image.NodesOnProbation(),
+		KeptOut:         keptOut,
 		Tier:            p.Tier,
 		Restoring:       t.Restoring,
 		Deleted:         t.IsDeleted(),

@@ -21,8 +21,10 @@ type Leadership struct {
 	Internal       bool // of an internal topic: clients may not write to it
 	// TooFewRacks: the ISR is in fewer racks than min.insync.racks asks for.
 	TooFewRacks bool
-	// OnProbation are nodes that join the ISR only while it is below its minimum.
+	// OnProbation are the nodes on probation.
 	OnProbation []NodeID
+	// KeptOut are the replicas that may not join this ISR. Only the leader's record has them.
+	KeptOut []NodeID
 	// LeaderThrottled: while this node leads, it sends at the throttled rate to followers that are
 	// not in sync. FollowerThrottled: while it is not in sync, it copies at that rate (KIP-73).
 	LeaderThrottled, FollowerThrottled bool

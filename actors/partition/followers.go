@@ -34,6 +34,7 @@ type followers struct {
 	isrCheck          stage.Timer     // sends that checkISR
 	isrBackoff        time.Duration   // the last pause before a proposal was repeated
 	isrRequest        stage.RequestID // proposes another in-sync set; 0: none
+	isrRefusals       uint8           // counts the refusals since a proposal was granted
 	patienceRuns      bool            // a patienceOver was scheduled in this leader epoch
 }
 

@@ -15,6 +15,8 @@ const (
 	// isrBackoffMin is the first pause before a proposal is repeated. Each further pause is twice
 	// as long.
 	isrBackoffMin = 50 * time.Millisecond
+	// isrRefusalsLogged is the number of refusals in a row at which they are logged.
+	isrRefusalsLogged = 8
 )
 
 // checkISRSoon schedules a check of the ISR while one of its replicas lags.
@@ -87,6 +89,7 @@ func (p *Partition) isrAltered(c stage.Context, m *message.PartitionsAltered) {
 	case message.OK, message.InvalidUpdateVersion, message.FencedLeaderEpoch, message.NewLeaderElected:
 		p.followers.isrRequest = 0
 		p.followers.isrBackoff = 0
+		p.followers.isrRefusals = 0
 		// The faster change may be known here already, and there may be more to propose since.
 		p.proposeISR(c)
 	case message.NotController, message.StaleBrokerEpoch, message.RequestTimedOut, message.BrokerNotAvailable:
@@ -98,11 +101,20 @@ func (p *Partition) isrAltered(c stage.Context, m *message.PartitionsAltered) {
 			p.applyEffects(c, out)
 		}
 		p.answerUnwritten(c)
-		if p.replica.ISRLags() { // a removal may have been refused together with an addition
-			p.followers.checkISRAfterBackoff(c, p.carried.FetchBackoffMax)
-		} else if !p.followers.isrCheckScheduled {
-			p.followers.checkISRIn(c, p.carried.LagMax/2)
-		}
+		p.followers.noteRefusal(c, p.carried, m.Codes[0])
+		// Other changes may have been refused together with the one that was the cause.
+		p.followers.checkISRAfterBackoff(c, p.carried.FetchBackoffMax)
+	}
+}
+
+// noteRefusal logs a refusal that repeats, once until a proposal is granted. Single refusals are
+// usual, because the controller learns of a fencing first.
+func (f *followers) noteRefusal(c stage.Context, of *carried, code message.Code) {
+	f.isrRefusals = min(f.isrRefusals+1, isrRefusalsLogged+1)
+	if f.isrRefusals == isrRefusalsLogged {
+		c.Log().Warn("change of the ISR refused repeatedly by the controller; it is proposed again",
+			"topic", of.Leadership.TopicName, "partition", of.ID.Index, "isr", of.Leadership.ISR,
+			"proposed", of.proposedISR.ISR, "code", code)
 	}
 }
 

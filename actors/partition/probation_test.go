@@ -13,6 +13,7 @@ func TestAFollowerOnProbationWaitsForItsDisk(t *testing.T) {
 		w.leadership.Config.Fsync = true
 		w.leadership.ISR = []message.NodeID{1, 2}
 		w.leadership.OnProbation = []message.NodeID{3}
+		w.leadership.KeptOut = w.leadership.OnProbation
 	})
 	sick := w.nodes[2].stage
 	sick.Slow(1e9)
@@ -32,6 +33,7 @@ func TestAFollowerOnProbationReportsBeforeItsSync(t *testing.T) {
 		w.leadership.Config.Fsync = true
 		w.leadership.ISR = []message.NodeID{1, 2}
 		w.leadership.OnProbation = []message.NodeID{3}
+		w.leadership.KeptOut = w.leadership.OnProbation
 	})
 	w.load(1, 1, time.Second)
 	sick := w.nodes[2].stage

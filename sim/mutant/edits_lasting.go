@@ -16,8 +16,10 @@ case !isOverdraft(disk, bytes):`},
 
 	{"actors/controller/metadata/probation.go", `if canSpare(r, n) {`,
 		`if canSpare(r, n) || planted.Is("needed-replica-leaves") {`},
-	{"actors/controller/metadata/probation.go", `!img.SpansRacks(rest, least.Racks)`,
-		`(!img.SpansRacks(rest, least.Racks) && !planted.Is("needed-rack-leaves"))`},
+	{"actors/broker/image/probation.go", `i.SpansRacks(rest, least.Racks)`,
+		`(i.SpansRacks(rest, least.Racks) || planted.Is("needed-rack-leaves"))`},
+	{"actors/broker/image/probation.go", `case !i.Active(n), `,
+		`case !i.Active(n) && !planted.Is("inactive-follower-proposed"), `},
 	{"actors/controller/probation/disks.go", `case hangs(own) && j.mostPeers(n, outrunsHang):`,
 		`case hangs(own) && j.mostPeers(n, outrunsHang) && !planted.Is("hang-ignored"):`},
 	{"actors/controller/probation/disks.go", `case isSlow(own) && j.mostPeers(n, outrunsSlow):`, `

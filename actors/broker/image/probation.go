@@ -22,6 +22,32 @@ func (i *Image) NodesOnProbation() []message.NodeID { return i.onProbation }
 // Fit reports whether a node is active and not on probation.
 func (i *Image) Fit(id message.NodeID) bool { return i.Active(id) && !i.OnProbation(id) }
 
+// CanSpare reports whether the replicas in rest can do without a node on probation.
+//
+// From Level7 on, a node that can still copy records also stays as the leader's only successor.
+// Otherwise a topic with two replicas would be offline while its healthy node restarts.
+func (i *Image) CanSpare(n message.NodeID, rest []message.NodeID, least setting.InSync) bool {
+	reason := i.Broker(n).Probation.Reason
+	canCopy := reason != message.DiskHangs && reason != message.LinkCut
+	if canCopy && len(rest) < 2 && i.Level() >= message.Level7 {
+		return false
+	}
+	return len(rest) >= least.Replicas && i.SpansRacks(rest, least.Racks)
+}
+
+// KeptOut returns the replicas that may not join a partition's ISR: those of fenced and stopping
+// nodes (KIP-841), and those on probation that the ISR can spare.
+func (i *Image) KeptOut(p *Partition, least setting.InSync) (nodes []message.NodeID) {
+	for _, n := range p.Replicas {
+		switch {
+		case p.InSync(n):
+		case !i.Active(n), i.OnProbation(n) && i.CanSpare(n, p.ISR, least):
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
 func (d *Draft) setProbation(r *message.ProbationRecord) error {
 	b := d.image.Broker(r.Node)
 	if b == nil {

@@ -37,13 +37,12 @@ func (m *StepAside) decide(t *task) {
 	})
 }
 
-// canSpare reports whether the ISR has min.insync.replicas and min.insync.racks without a node, by
-// the settings of each node that may lead then.
+// canSpare reports whether the ISR can do without a node, by the settings of each node that may
+// lead then.
 func canSpare(r *partitionChange, n message.NodeID) bool {
 	img, rest := r.image(), except(r.next.ISR, n)
 	return !slices.ContainsFunc(rest, func(leader message.NodeID) bool {
-		least := img.MinInSync(r.topic, r.was, img.Layers(leader, r.Static))
-		return len(rest) < least.Replicas || !img.SpansRacks(rest, least.Racks)
+		return !img.CanSpare(n, rest, img.MinInSync(r.topic, r.was, img.Layers(leader, r.Static)))
 	})
 }
 

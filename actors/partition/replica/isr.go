@@ -34,8 +34,10 @@ func (r *Replica) ISRLags() bool {
 // start of this leader's epoch, and has deleted what the leader has deleted. The leader stays in
 // the set unless it must resign. The caller fills in the partition.
 //
-// The controller refuses a whole set for one follower that may not join. So after a refusal no
-// follower is added while another has to be removed.
+// The controller refuses a whole set for one follower that may not join, so no such follower is
+// proposed. Otherwise a node that has stopped with all records would keep the others out for ever:
+// below min.insync.replicas no write arrives that could make it late. The leader may learn of a
+// fencing late, so after a refusal no follower is added while another has to be removed.
 func (r *Replica) ProposeISR(now time.Time, lag time.Duration) *message.NewISR {
 	set := r.leadership.ISR
 	switch {
@@ -109,7 +111,7 @@ func (r *Replica) isrChange(f *follower, now time.Time, lag time.Duration) int {
 	switch in := slices.Contains(r.leadership.ISR, f.node); {
 	case in && (late || f.unavailable && durable < r.end):
 		return removeFromISR
-	case !in && !f.inMaximalISR && r.keepsOut(f.node):
+	case !in && !f.inMaximalISR && slices.Contains(r.leadership.KeptOut, f.node):
 	case !in && !f.inMaximalISR && durable < min(f.mustReach, r.end):
 	case !in && durable >= max(r.maybeCommittedEnd(), r.epochStart) && f.logStart >= r.logStart && !late:
 		return addToISR
@@ -123,11 +125,6 @@ func (r *Replica) isrChange(f *follower, now time.Time, lag time.Duration) int {
 
 // OnProbation reports whether this node is on probation.
 func (r *Replica) OnProbation() bool { return slices.Contains(r.leadership.OnProbation, r.self) }
-
-// keepsOut reports whether a node is on probation, and the ISR has its minimum without it.
-func (r *Replica) keepsOut(node message.NodeID) bool {
-	return slices.Contains(r.leadership.OnProbation, node) && r.HasMinISR()
-}
 
 // maybeCommittedEnd is the end of what may be committed. While the high watermark is unknown, that
 // is everything that was in the log when it was opened.
