@@ -154,6 +154,8 @@ const (
 	wireDeleteTopicsBy       // DeleteTopics with By and Purge
 	wireUndeleteTopic
 	wireTopicUndeleted
+	wireRefillFetch
+	wireRefillFetched
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -370,6 +372,10 @@ func LaneOf(m WireMessage) Lane {
 		if len(m.Batches) > 0 {
 			return Bulk
 		}
+	case *RefillFetched:
+		if len(m.Batches) > 0 {
+			return Bulk
+		}
 	case *StreamRead:
 		if len(m.Batch) > 0 {
 			return Bulk
@@ -427,6 +433,8 @@ var newWireMessage = [...]func() WireMessage{
 	wireResults:                 func() WireMessage { return new(Results) },
 	wireRepairFetch:             func() WireMessage { return new(RepairFetch) },
 	wireRepairFetched:           func() WireMessage { return new(RepairFetched) },
+	wireRefillFetch:             func() WireMessage { return new(RefillFetch) },
+	wireRefillFetched:           func() WireMessage { return new(RefillFetched) },
 	wireFollowerDiskFull:        func() WireMessage { return new(FollowerDiskFull) },
 	wireDiskRoom:                func() WireMessage { return new(DiskRoom) },
 	wireLeaderIdle:              func() WireMessage { return new(LeaderIdle) },

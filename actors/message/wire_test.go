@@ -175,6 +175,8 @@ func TestATruncatedOrTooLongMessageIsRefused(t *testing.T) {
 				raw = len(w.Data)
 			case *RepairFetched:
 				raw = len(w.Batches)
+			case *RefillFetched:
+				raw = len(w.Batches)
 			case *StreamRequest:
 				raw = len(w.Data)
 			case *StreamRead:

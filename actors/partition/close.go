@@ -209,6 +209,8 @@ func (p *Partition) refuse(c stage.Context, r request, code message.Code) {
 		c.Answer(r.from, &message.EpochStartFound{Code: code})
 	case *message.RepairFetch:
 		c.Answer(r.from, &message.RepairFetched{Code: code})
+	case *message.RefillFetch:
+		c.Answer(r.from, &message.RefillFetched{Code: code})
 	case *message.ReplicaFetch:
 		c.Answer(r.from, p.replica.EmptyFetched(code, -1))
 	case *message.ReplicaFetched:

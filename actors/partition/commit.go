@@ -102,6 +102,7 @@ func (p *Partition) synced(c stage.Context, m *message.Synced) {
 		p.applyEffects(c, out)
 		p.publishSynced(c)
 		p.reportSynced(c)
+		p.advanceRefill(c)
 	case p.phase == truncating:
 		p.truncateOnceSynced(c)
 	case p.phase == deleting && (p.log != nil || p.journalCleared):

@@ -33,6 +33,7 @@ type compaction struct {
 	sealedAtCheck  int  // sealed segments at the last checkDirty
 	deleted        deletedMessages
 	freshCopies    freshCopies
+	refills        freshCopies // the replicas that replace damaged segments with this log's
 }
 
 // Messages of the partition to itself, and results of work off the actor.
@@ -175,7 +176,7 @@ func (k *compaction) begin(c stage.Context, l localLog, producers *producers.Pro
 	if k.pass != nil {
 		return
 	}
-	if !l.open || !k.compacts(l.leadership) {
+	if !l.open || !k.compacts(l.leadership) || l.Refill() != nil {
 		c.Send(l.carried.Disk, &message.Compacted{Partition: l.carried.ID})
 		return
 	}
@@ -191,6 +192,7 @@ func (k *compaction) begin(c stage.Context, l localLog, producers *producers.Pro
 	if err == nil && (stats.DirtyBytes > 0 || set != nil) {
 		o := l.cleanOptions(c, stats.End, producers.RetainedOffsets(), m)
 		k.freshCopies.keepTombstones(&o, l.leadership.ISR)
+		k.refills.keepTombstones(&o, nil)
 		o.Deleted = k.deleted.records(set)
 		o.OnlyDeleted = !l.leadership.Config.CleanupCompact
 		o.NullIsKey = l.leadership.Config.IsStream() // such records have a subject, too
@@ -378,7 +380,8 @@ func (p *Partition) swapped(c stage.Context, m *swapped) {
 	if m.err == nil {
 		l.ReplaceSegments(k.pass)
 		k.freshCopies.overtaken(k.pass.PurgedBelow())
-		c.After(min(millisDuration(l.leadership.Config.FileDeleteDelayMillis), timerDelayMax), &deleteReplaced{})
+		k.refills.overtaken(k.pass.PurgedBelow())
+		l.deleteReplacedLater(c)
 		if p.viewPublished && l.open { // also if the pass is canceled: the old files will be deleted
 			p.publishView(c)
 		}
@@ -396,6 +399,11 @@ func (p *Partition) swapped(c stage.Context, m *swapped) {
 	default:
 		k.step(c)
 	}
+}
+
+// deleteReplacedLater leaves replaced files to their readers for file.delete.delay.ms.
+func (l localLog) deleteReplacedLater(c stage.Context) {
+	c.After(min(millisDuration(l.leadership.Config.FileDeleteDelayMillis), timerDelayMax), &deleteReplaced{})
 }
 
 // passCanceled continues the hold, truncation or deletion that has waited for the end of a pass.

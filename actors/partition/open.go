@@ -98,6 +98,7 @@ type openedLog struct {
 	synced        int64            // everything below it is durable
 	unsyncedFiles []logsync.Syncer // files that have to be synced
 	replayed      bool             // the journal had entries for this log
+	refilled      *log.Refill      // has replaced damaged segments; nil: none
 	err           error
 }
 

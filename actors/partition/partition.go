@@ -99,6 +99,10 @@ type activity struct {
 	setAside setAside
 	// proof is this leader's check of its whole log, for a damaged follower.
 	proof logProof
+	// refill replaces damaged segments of a replica that stays in sync.
+	refill refill
+	// damagedFollowers get no readers from this leader.
+	damagedFollowers damagedFollowers
 	// tiers is the state of this leader towards the object store.
 	tiers tiers
 
@@ -218,7 +222,7 @@ func (p *Partition) dispatch(c stage.Context) {
 		p.logOpened(c, m)
 	case *message.Append, *message.WatchLog, *message.DeleteRecords, *message.DescribeProducers, *message.Sweep,
 		*message.ReplicaFetch, *message.FollowerDiskFull, *message.RepairFetch, *message.WriteTxnMarker,
-		*message.RestoreBatches, *message.MirrorBatches, *abortMirrored:
+		*message.RestoreBatches, *message.MirrorBatches, *abortMirrored, *message.RefillFetch:
 		p.handleRequest(c, request{c.Caller(), m})
 	case *message.FindEpochStart:
 		p.epochStartRequested(c, m)
@@ -261,7 +265,7 @@ func (p *Partition) dispatch(c stage.Context) {
 	case *truncatedLog:
 		p.logTruncated(c, m)
 	case *repairRead, *message.RepairFetched, *logview.Damaged, *scrubbed, *retryRepair, *checkDamage, *logProved,
-		*damagedCopyDeleted:
+		*damagedCopyDeleted, *refillRead, *message.RefillFetched, *forgetDamagedFollowers:
 		p.receiveRepair(c)
 	case *checkISR, *message.NodeUnreachable, *message.PartitionsAltered, *successorMissing, *patienceOver,
 		*message.DiskRoom:
@@ -361,13 +365,18 @@ func (p *Partition) receiveRepair(c stage.Context) {
 	case *logview.Damaged:
 		p.handleRequest(c, request{message: m})
 	case *checkDamage:
-		if p.phase == open && p.repairs.forgetAbsent(p.localLog()) {
-			p.damageFound(c)
+		p.checkDamage(c)
+	case *refillRead:
+		p.refill.read(c, p.localLog(), &p.commits, m)
+		p.advanceRefill(c)
+	case *message.RefillFetched:
+		if p.refill.fetched(c, p.localLog(), &p.commits, m) {
+			p.repairs.stalls = 0
 		}
-		if p.repairs.escalate(c, p.localLog(), &p.replica, p.removal()) {
-			p.resignLeadership(c, damagedLeaderEvent, &p.repairs.damaged[0])
-		}
-		p.fetch(c)
+		p.advanceRefill(c)
+	case *forgetDamagedFollowers:
+		p.damagedFollowers.forget(c)
+		p.publishDamage(c)
 	case *logProved:
 		if damaged := p.proof.proved(c, p.localLog(), m); len(damaged) > 0 {
 			p.damageFound(c, damaged...)
@@ -511,6 +520,8 @@ func (p *Partition) serveRequest(c stage.Context, r request) {
 		p.takeFetched(c, m)
 	case *message.RepairFetch:
 		p.serveRepair(c, r.from, m)
+	case *message.RefillFetch:
+		p.serveRefill(c, r.from, m)
 	case *message.SetAsideReplica:
 		p.setAsideAndDelete(c, m)
 	case *logview.Damaged: // a reader has found it
@@ -547,6 +558,8 @@ func (p *Partition) requestFailed(c stage.Context) {
 		p.receiveTier(c)
 	case id == p.repairs.recopy.request:
 		p.repairFetched(c, &message.RepairFetched{Code: message.RequestTimedOut})
+	case id == p.refill.request:
+		p.refill.fetched(c, p.localLog(), &p.commits, &message.RefillFetched{Code: message.RequestTimedOut})
 	case id == p.repairs.request:
 		p.repairs.retryLater(c, p.carried.FetchBackoffMax)
 	case p.quotas.failed(c, p.carried.FetchBackoffMax):
@@ -580,6 +593,7 @@ func (p *Partition) setLeadership(c stage.Context, m *message.Leadership) {
 		p.proof = logProof{}
 		p.doubtfulTxns = doubtfulTxns{}
 		p.compaction.freshCopies = nil
+		p.compaction.refills = nil
 		p.quotas[message.FollowerReplicationQuota] = quotaRequest{}
 		p.followers.refuse(c, &p.replica, message.NotLeaderOrFollower)
 		p.refuseAllHeld(c, message.NotLeaderOrFollower)

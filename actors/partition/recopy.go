@@ -28,7 +28,7 @@ type recopy struct {
 	scheduled bool
 	// isLeaving is set while the follower must not fetch.
 	isLeaving bool
-	// refusal is the last refusal that was logged.
+	// refusal is the last of the leader's refusals that can last.
 	refusal message.Code
 }
 
@@ -39,6 +39,9 @@ const (
 	checkDamageInterval = 250 * time.Millisecond
 	// repairChecks is the number of checks for which a repair in place may make no progress.
 	repairChecks = 12
+	// healingChecks is the number of checks without progress after which the node's readiness stops
+	// waiting for a repair. There may be no whole replica.
+	healingChecks = 40
 )
 
 // isMissing reports whether damage has no bytes that a repair could overwrite.
@@ -56,26 +59,65 @@ func (r *recopy) watch(c stage.Context, l localLog, damaged []logview.Damaged) {
 // preferred replica would be elected meanwhile.
 func (r *recopy) reset() { *r = recopy{scheduled: r.scheduled, checks: r.checks} }
 
-// escalate deals with damage that stays. A follower asks to start over. For a leader it reports
-// whether another replica should lead.
-func (r *repairs) escalate(c stage.Context, l localLog, state *replica.Replica, may removal.State) (resigns bool) {
+// remedy is what a replica does about damage that stays, besides asking to start over.
+type remedy uint8
+
+const (
+	noRemedy remedy = iota
+	resignLeadership
+	refillSegments
+)
+
+// escalate deals with damage that stays. A leader resigns, and a follower asks to start over.
+// Either refills its segments if it cannot do that.
+func (r *repairs) escalate(c stage.Context, l localLog, state *replica.Replica, may removal.State) remedy {
 	k := &r.recopy
 	k.scheduled = false
 	k.watch(c, l, r.damaged)
+	r.stalls = min(r.stalls+1, healingChecks)
 	switch {
 	case len(r.damaged) == 0:
 		*k = recopy{}
+		r.stalls = 0
 	case !l.open:
 	case k.checks < repairChecks && !k.isLeaving && !slices.ContainsFunc(r.damaged, isMissing):
 		k.checks++
 	case state.Leads():
-		return r.handOvers.resigns(c, l, state)
+		if r.handOvers.resigns(c, l, state) {
+			return resignLeadership
+		}
+		if !state.Resigned() {
+			return refillSegments
+		}
 	// Only a log that agrees with the leader's has no records of its own.
 	case k.request == 0 && l.shared >= 0 && !may.MustSetAsideLog():
 		leader := message.PartitionAt(l.leadership.Leader, l.carried.ID)
 		k.request = c.Ask(leader, &message.RepairFetch{LeaderEpoch: l.leadership.LeaderEpoch}, repairTimeout)
+		if k.refusal != message.OK && !k.isLeaving && state.InSync() {
+			return refillSegments
+		}
 	}
-	return false
+	return noRemedy
+}
+
+// checkDamage applies that remedy.
+func (p *Partition) checkDamage(c stage.Context) {
+	l := p.localLog()
+	if l.open && p.repairs.forgetAbsent(l) {
+		p.damageFound(c)
+	}
+	switch p.repairs.escalate(c, l, &p.replica, p.removal()) {
+	case resignLeadership:
+		p.resignLeadership(c, damagedLeaderEvent, &p.repairs.damaged[0])
+	case refillSegments:
+		p.refill.begin(c, l, p.repairs.damaged[0], &p.compaction)
+	}
+	if l.open && len(p.repairs.damaged) == 0 {
+		l.DiscardRefill()
+	}
+	p.publishDamage(c)
+	p.advanceRefill(c)
+	p.fetch(c)
 }
 
 // recopyRefusals has the reasons of refusals that can last.

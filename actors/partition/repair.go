@@ -28,6 +28,8 @@ type repairs struct {
 	nextSource     int               // the replica to ask next
 	retryScheduled bool              // a retryRepair is scheduled
 	scrubbing      bool
+	// stalls counts the checks of the damage since it was found, or since a repair has made progress.
+	stalls uint8
 	// The log was read and checked up to scrubbedTo. The next sweep continues there.
 	scrubbedTo int64
 	// handOvers and recopy deal with damage that stays, in a leader and in a follower.
@@ -77,6 +79,15 @@ func (r *repairs) forgetAbsent(l localLog) bool {
 	}
 	r.request = 0 // it was for the range that came first
 	return true
+}
+
+// forgetRefilled forgets the damage of the segments that were replaced.
+func (r *repairs) forgetRefilled(c stage.Context, l localLog, by *log.Refill) {
+	c.Log().Warn("damaged segments replaced from another replica", "topic", l.leadership.TopicName,
+		"partition", l.carried.ID.Index, "end", by.End())
+	r.damaged = slices.DeleteFunc(r.damaged, by.Replaces)
+	r.request = 0
+	l.deleteReplacedLater(c)
 }
 
 // truncatesDamaged reports whether the answer would make a follower truncate records that are
@@ -203,6 +214,7 @@ func (r *repairs) write(c stage.Context, l localLog, batches []byte) error {
 	}
 	c.Log().Warn("log repaired from another replica", "topic", l.leadership.TopicName, "first", d.First, "bytes", len(batches))
 	r.recopy.checks = 0
+	r.stalls = 0
 	r.damaged = r.damaged[1:]
 	if rest.To > 0 {
 		r.damaged = slices.Insert(r.damaged, 0, rest)
@@ -275,10 +287,7 @@ func scrubRange(v logview.View, from, end int64) (damaged []logview.Damaged, nex
 // damageFound notes new damage, and starts to repair it if there is another replica.
 func (p *Partition) damageFound(c stage.Context, found ...logview.Damaged) {
 	p.repairs.add(c, p.localLog(), found...)
-	if p.viewPublished && p.published.Damaged != len(p.repairs.damaged) {
-		p.published.Damaged = len(p.repairs.damaged)
-		p.publishView(c)
-	}
+	p.publishDamage(c)
 	p.repairs.fetch(c, p.localLog())
 }
 

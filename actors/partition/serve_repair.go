@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
 	"github.com/troupe-broker/troupe/persistence/logview"
@@ -13,6 +14,10 @@ import (
 
 // serveRepair reads the records that another replica has lost.
 func (p *Partition) serveRepair(c stage.Context, from stage.Caller, m *message.RepairFetch) {
+	if from.Address.Kind == message.KindPartition && p.replica.Leads() {
+		p.damagedFollowers.note(c, from.Address.Node)
+		p.publishDamage(c)
+	}
 	if m.Next == 0 {
 		answer := &message.RepairFetched{Code: message.NotLeaderOrFollower}
 		switch node := from.Address.Node; {
@@ -30,16 +35,7 @@ func (p *Partition) serveRepair(c stage.Context, from stage.Caller, m *message.R
 		c.Answer(from, answer)
 		return
 	}
-	code := message.OK
-	switch leadership := p.replica.Leadership(); {
-	case m.LeaderEpoch < leadership.LeaderEpoch:
-		code = message.FencedLeaderEpoch
-	case m.LeaderEpoch > leadership.LeaderEpoch:
-		code = message.UnknownLeaderEpoch
-	case m.From >= m.Next || m.Next > p.replica.SharedEnd():
-		code = message.OffsetNotAvailable
-	}
-	if code != message.OK {
+	if code := repairCode(&p.replica, m); code != message.OK {
 		c.Answer(from, &message.RepairFetched{Code: code})
 		return
 	}
@@ -48,21 +44,41 @@ func (p *Partition) serveRepair(c stage.Context, from stage.Caller, m *message.R
 		p.tierLog().offerLost(c, m.From, p.producers.LastStableOffset(p.replica.SharedEnd()))
 		return
 	}
+	p.readForRepair(c, m, &repairRead{from: from})
+}
+
+// repairCode returns OK if the records that another replica asks for are the same here.
+func repairCode(r *replica.Replica, m *message.RepairFetch) message.Code {
+	switch leadership := r.Leadership(); {
+	case m.LeaderEpoch < leadership.LeaderEpoch:
+		return message.FencedLeaderEpoch
+	case m.LeaderEpoch > leadership.LeaderEpoch:
+		return message.UnknownLeaderEpoch
+	case m.From >= m.Next || m.Next > r.SharedEnd():
+		return message.OffsetNotAvailable
+	}
+	return message.OK
+}
+
+// readForRepair reads those records off the actor, into result.
+func (p *Partition) readForRepair(c stage.Context, m *message.RepairFetch, result *repairRead) {
 	v, gaps, maxBytes := p.log.View(p.published), p.log.Gaps(), int(min(max(m.MaxBytes, 0), fetchBytesLimit))
 	c.Offload(readCost, func() any {
-		raw, err := readBatches(v, m.From, m.Next, maxBytes, gaps)
-		return &repairRead{from: from, raw: raw, err: err}
+		result.raw, result.err = readBatches(v, m.From, m.Next, maxBytes, gaps)
+		return result
 	})
 }
 
 // repairRead is the result of reading records for another replica off the actor.
 type repairRead struct {
 	from stage.Caller
-	raw  []byte
-	err  error
+	// refill is the answer to a RefillFetch, without its batches; nil for a RepairFetch.
+	refill *message.RefillFetched
+	raw    []byte
+	err    error
 }
 
-// repairReadDone answers the RepairFetch with the records.
+// repairReadDone answers the request with the records.
 func (p *Partition) repairReadDone(c stage.Context, m *repairRead) {
 	code := message.OK
 	damage, damaged := errors.AsType[*logview.Damaged](m.err)
@@ -71,10 +87,17 @@ func (p *Partition) repairReadDone(c stage.Context, m *repairRead) {
 		code = message.CorruptMessage
 	case errors.Is(m.err, logview.ErrOffsetOutOfRange):
 		code = message.OffsetOutOfRange
-	case m.err != nil || len(m.raw) == 0:
+	case m.err != nil, len(m.raw) == 0 && m.refill == nil:
 		code = message.KafkaStorageError
 	}
-	c.Answer(m.from, &message.RepairFetched{Code: code, Batches: m.raw})
+	if m.refill == nil {
+		c.Answer(m.from, &message.RepairFetched{Code: code, Batches: m.raw})
+	} else {
+		m.refill.Code = code
+		m.refill.Batches = m.raw
+		p.compaction.refills.sending(m.from.Address.Node, m.raw)
+		c.Answer(m.from, m.refill)
+	}
 	if damaged && p.phase == open {
 		p.damageFound(c, *damage)
 	}

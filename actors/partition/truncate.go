@@ -31,6 +31,10 @@ type truncation struct {
 	leaderEpoch int32
 	// isDamaged: the log is emptied to be copied anew, and its segments are kept meanwhile.
 	isDamaged bool
+	// installsRefill: nothing is removed, and the log's refill replaces its damaged segments.
+	installsRefill bool
+	// isTxnStateLost: that damage has hidden batches from the state of the producers.
+	isTxnStateLost bool
 }
 
 const (
@@ -151,11 +155,16 @@ func truncateLog(l *log.Log, t truncation, files vfs.FS, dir string, loader *pro
 		}
 	}
 	var err error
-	if t.Fully {
-		err = errors.Join(removeSnapshot(files, dir, snapshotName), removeSnapshot(files, dir, tieredSnapshotName), l.TruncateAll(t.To))
-	} else {
+	switch {
+	case t.installsRefill:
+		f.refilled, err = l.InstallRefill(t.isTxnStateLost)
+	case t.Fully:
+		err = errors.Join(removeSnapshot(files, dir, snapshotName), removeSnapshot(files, dir, tieredSnapshotName),
+			l.TruncateAll(t.To))
+	default:
 		err = l.Truncate(t.To)
 	}
+	l.DiscardRefill()
 	if err == nil && t.producers != nil {
 		err = writeSnapshot(files, dir, tieredSnapshotName, t.producers)
 	}
@@ -182,6 +191,10 @@ func (p *Partition) logTruncated(c stage.Context, m *truncatedLog) {
 	}
 	p.producers = m.loaded
 	p.phase = open
+	if m.refilled != nil {
+		p.refill = refill{}
+		p.repairs.forgetRefilled(c, p.localLog(), m.refilled)
+	}
 	p.repairs.forgetAbsent(p.localLog())
 	p.serveOpened(c, p.truncation.finish(c, p.localLog(), &p.commits, &p.replica))
 }

@@ -26,7 +26,8 @@ func (p *Partition) publishBounds(c stage.Context) {
 	// The first records of a transaction may be deleted.
 	stable := max(min(p.producers.LastStableOffset(committed), stableCut), p.log.Start())
 	p.published = logview.Bounds{LogStart: p.log.Start(), HighWatermark: committed, LastStableOffset: stable, LogEnd: p.log.End(),
-		Leader: leadership.Leader, LeaderEpoch: leadership.LeaderEpoch, IsLeader: p.replica.Leads(), Resigned: p.replica.Resigned(), Damaged: len(p.repairs.damaged)}
+		Leader: leadership.Leader, LeaderEpoch: leadership.LeaderEpoch, IsLeader: p.replica.Leads(), Resigned: p.replica.Resigned()}
+	p.describeDamage(&p.published)
 	p.published.SyncedEnd = p.replica.SyncedEnd()
 	p.published.Tier = leadership.Tier
 	p.published.AtCut = committed >= cut
@@ -37,6 +38,22 @@ func (p *Partition) publishBounds(c stage.Context) {
 	p.viewPublished = true
 	p.publishView(c)
 	p.tiers.checkSoon(c, p.tierLog())
+}
+
+// describeDamage sets the bounds that concern damage here and at the followers.
+func (p *Partition) describeDamage(b *logview.Bounds) {
+	b.Damaged = len(p.repairs.damaged)
+	b.Healing = b.Damaged > 0 && len(p.replica.Leadership().Replicas) > 1 && p.repairs.stalls < healingChecks
+	b.DamagedFollowers = p.damagedFollowers.mask()
+}
+
+// publishDamage publishes those bounds if they have changed.
+func (p *Partition) publishDamage(c stage.Context) {
+	before := p.published
+	p.describeDamage(&p.published)
+	if p.phase == open && p.viewPublished && p.published != before {
+		p.publishView(c)
+	}
 }
 
 // publishSynced publishes a sync of records that were committed before it.

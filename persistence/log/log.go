@@ -9,6 +9,7 @@
 //	<dir>/start                          where the first segment begins, if not at 0 (start.go)
 //	<dir>/epochs                         where each leader epoch begins (epochs.go); can be rebuilt
 //	<dir>/cleaned                        progress of compaction, if any (compaction_state.go)
+//	<dir>/refill                         only while damaged segments are replaced (refill_install.go)
 //
 // A segment's name is the offset of its first record, or of the first that it will have. The first
 // append creates the directory and the files.
@@ -138,6 +139,8 @@ type Log struct {
 	// replacedFiles are files that compaction has replaced. They live on under other names for
 	// their readers.
 	replacedFiles []*handle
+	// refill writes segments that will replace damaged ones; nil: none.
+	refill *Refill
 }
 
 // layout is what views share until a segment rolls or is removed, an epoch begins or the log is
@@ -284,6 +287,7 @@ var errRetired = errors.New("the log is retired")
 // Retire saves the indexes and frees most memory. The log takes no more appends, but its views can
 // be read until Close.
 func (l *Log) Retire() error {
+	l.DiscardRefill()
 	err := l.SaveIndexes()
 	l.broken = errRetired
 	l.index = indexBuilder{base: l.index.base}
@@ -295,6 +299,7 @@ func (l *Log) Retire() error {
 // Close saves the indexes and closes the files. It does not sync: the Syncers that UnsyncedFiles
 // has returned can still be synced.
 func (l *Log) Close() error {
+	l.DiscardRefill()
 	var err error
 	if !errors.Is(l.broken, errRetired) { // otherwise another log may have the files by now
 		err = l.SaveIndexes()
@@ -307,6 +312,7 @@ func (l *Log) Close() error {
 
 // Remove deletes all files. The log must not be used any more.
 func (l *Log) Remove() error {
+	l.DiscardRefill()
 	var err error
 	for _, seg := range l.layout.segments {
 		seg.log.removed.Store(true)

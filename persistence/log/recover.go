@@ -196,6 +196,9 @@ func (r *recovery) listSegments() ([]*segment, error) {
 		return nil, err
 	}
 	names, err = r.finishSwap(names)
+	if err == nil {
+		names, err = r.finishRefill(names)
+	}
 	if err != nil {
 		return nil, err
 	}

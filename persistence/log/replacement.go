@@ -137,9 +137,7 @@ func (c *Compaction) swap(x *Replacement) error {
 
 func (c *Compaction) rename(x *Replacement) error {
 	for _, seg := range x.old {
-		c.dir.deletedFiles++
-		seg.log.deletedPath = fmt.Sprintf("%s.%d%s", seg.log.path(), c.dir.deletedFiles, deletedExt)
-		if err := c.dir.fs.Rename(seg.log.path(), seg.log.deletedPath); err != nil {
+		if err := c.dir.renameForReaders(seg.log); err != nil {
 			return err
 		}
 	}
@@ -150,6 +148,13 @@ func (c *Compaction) rename(x *Replacement) error {
 		return err
 	}
 	return c.dir.fs.SyncDir(c.dir.name)
+}
+
+// renameForReaders frees the name of a replaced file, which its readers may still need.
+func (p *logDir) renameForReaders(h *handle) error {
+	p.deletedFiles++
+	h.deletedPath = fmt.Sprintf("%s.%d%s", h.path(), p.deletedFiles, deletedExt)
+	return p.fs.Rename(h.path(), h.deletedPath)
 }
 
 // renameAborts replaces the old segments' indexes of aborted transactions.

@@ -85,6 +85,10 @@ type Bounds struct {
 	Resigned bool
 	// AtCut: HighWatermark is the cut of a mirror, above which no client has seen a record.
 	AtCut bool
+	// Healing: this copy is damaged, and another replica may be about to repair it.
+	Healing bool
+	// DamagedFollowers are the followers whose copies this leader knows to be damaged.
+	DamagedFollowers NodeMask
 	// Damaged is the number of ranges of this copy that are known to be damaged and not repaired
 	// yet.
 	Damaged int

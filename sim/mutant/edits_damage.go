@@ -6,6 +6,9 @@ var damageEdits = []edit{
 		`(!gaps || (nextBase-end < farGap && !planted.Is("hole-passes-for-compaction")))`},
 	{"actors/partition/replica/release.go", `return !f.inMaximalISR && !slices.Contains(l.ELR, node)`,
 		`return !f.inMaximalISR && !slices.Contains(l.ELR, node) && !planted.Is("damaged-follower-stays")`},
+	{"actors/partition/refill.go", `|| !refillsLogs(c) ||`, `|| !refillsLogs(c) || planted.Is("needed-replica-stays-damaged") ||`},
+	{"actors/partition/compare.go", `if !p.replica.Compares() && len(p.waitingRequests) == 0 {`,
+		`if !p.replica.Compares() && (len(p.waitingRequests) == 0 || planted.Is("waiting-appends-swapped")) {`},
 	{"actors/partition/serve_recopy.go", `if !r.Release(node) || !isProven {`,
 		`if !planted.Is("emptied-while-in-sync") && !r.Release(node) || !isProven {`},
 }

@@ -260,7 +260,8 @@ func checkLeaderEpoch(clientEpoch, epoch int32, otherwise message.Code) message.
 // readView reads a partition's view: epochs, bounds, then batches.
 func (f *fetch) readView(c stage.Context, p *session.Partition, view logview.View) session.Result {
 	b := view.Bounds()
-	if !b.IsLeader && !p.Metadata.Follower {
+	// A damaged follower sends its readers back to the leader, which then keeps them.
+	if !b.IsLeader && (!p.Metadata.Follower || b.Damaged > 0) {
 		return session.Result{Code: checkLeaderEpoch(p.LeaderEpoch, b.LeaderEpoch, message.NotLeaderOrFollower)}
 	}
 	if code := checkLeaderEpoch(p.LeaderEpoch, b.LeaderEpoch, message.OK); code != message.OK {
@@ -288,7 +289,7 @@ func (f *fetch) readView(c stage.Context, p *session.Partition, view logview.Vie
 		return session.Result{Code: message.OffsetOutOfRange}
 	}
 	if f.rack != "" && !p.Metadata.Follower && p.Offset <= b.HighWatermark {
-		if n := f.closestReplica(p.Metadata.ID); n != message.NoNode {
+		if n := f.closestReplica(p.Metadata.ID, b.DamagedFollowers); n != message.NoNode {
 			return session.Result{Bounds: b, Redirected: true, PreferredReplica: n}
 		}
 	}
