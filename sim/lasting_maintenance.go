@@ -26,6 +26,8 @@ const maintenanceBound = 75 * time.Second
 // drawMaintenance adds a clean stop to half of the faults that a cluster can bear it with.
 func (s *Scenario) drawMaintenance(r *rand.Rand) {
 	switch l := s.Lasting; {
+	case l.Kind == Sever && l.Who == QuorumLeader:
+		l.Maintenance = NodeRestarts
 	case s.Nodes < 3 || r.IntN(2) == 0:
 	case (l.Kind == Slow || l.Kind == Throttle) && l.Second == 0:
 		l.Maintenance = NodeStaysDown
@@ -55,10 +57,23 @@ func (r *lastingRun) maintain() {
 	}
 	r.isMaintained = true
 	r.pacedFrom = 0
+	t.handOver(h)
 	t.nemesis.inject(Fault{Kind: Restart, Node: h.ID, ForMillis: int(downFor.Milliseconds())})
 	t.runFor(time.Second)
 	writer := r.startClient(t.scenario.lastingWriter("maintenance-producer", r.Topic))
 	r.requireServed(check.EnoughReplicasServe, maintenanceBound, writer)
+}
+
+// handOver has the controller move a node's leaderships before it stops, as a real node does on
+// SIGTERM. The node copies records until its listeners have closed.
+func (t *trial) handOver(h *host) {
+	const patience, closing = 3 * time.Second, 50 * time.Millisecond
+	isAnswered := false
+	h.Stage.Ask(message.BrokerAt(h.ID), &message.PrepareShutdown{}, patience, func(any) { isAnswered = true })
+	for end := t.Now() + patience; !isAnswered && t.Now() < end && !t.ended(); {
+		t.runFor(10 * time.Millisecond)
+	}
+	t.runFor(closing)
 }
 
 // chooseMaintained returns a node without the fault.

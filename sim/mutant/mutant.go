@@ -376,7 +376,7 @@ var All = []Mutant{
 	{"damaged-follower-stays", Swarm, "A follower that has lost a segment never copies the log anew."},
 	{"needed-replica-stays-damaged", Swarm, "A replica that min.insync.replicas needs never gets a lost segment back."},
 	{"waiting-appends-swapped", Swarm, "A restarted leader swaps the batches that wait for its log."},
-	{"inactive-follower-proposed", Swarm, "A fenced or stopped follower keeps the others out of the ISR."},
+	{"inactive-follower-proposed", Lasting, "A fenced or stopped follower keeps the others out of the ISR."},
 	{"emptied-while-in-sync", Swarm, "A damaged follower empties its log while it can still be elected."},
 
 	{"early-purge", Swarm, "A deleted topic is purged after half of its time."},
