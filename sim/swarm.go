@@ -224,22 +224,30 @@ func (s swarm) needEveryReplica(r *rand.Rand) {
 	}
 }
 
-// addBacklog adds a producer that keeps several batches in flight, and a power cut after which one
-// node opens its logs slowly. The batches then wait there together with the followers' fetches.
+// addBacklog adds a producer that keeps many batches in flight. The last in-sync replica of a pair
+// restarts together with its follower, and opens its logs slowly. The batches then wait there
+// together with the follower's first fetch.
 func (s swarm) addBacklog(r *rand.Rand) {
-	if s.Lasting != nil || s.Nodes < 3 || s.hasFault(Wipe, Replace) || r.IntN(4) > 0 {
+	if s.Lasting != nil || s.Racks != nil || s.Nodes < 3 || s.hasFault(Wipe, Replace) || r.IntN(4) > 0 {
 		return
 	}
-	s.Topics = append(s.Topics, lastingTopic(3, s.replicas()))
-	w := topicWriter("backlog-producer", len(s.Topics)-1, 3)
-	w.InFlight = 5
+	leader := message.NodeID(1 + r.IntN(s.Nodes))
+	follower := s.drawOtherNode(r, leader)
+	s.Topics = append(s.Topics, lastingTopic(1, 2))
+	s.Topics[len(s.Topics)-1].PlacedOn = []message.NodeID{leader, follower}
+	w := topicWriter("backlog-producer", len(s.Topics)-1, 1)
+	w.Idempotent = false
+	w.Acks = 1
+	w.InFlight = 100
 	w.PaceMillis = 10
 	w.PatienceMillis = 2000
 	s.Clients = append(s.Clients, w)
-	at := 500 + r.IntN(s.Millis/4)
-	s.Faults = append(s.Faults, Fault{Kind: Blackout, AtMillis: at, ForMillis: 10},
-		Fault{Kind: Slow, AtMillis: at + 20, ForMillis: 3000, Amount: pickInt(r, 10, 30),
-			Node: message.NodeID(1 + r.IntN(s.Nodes))})
+	const alone = 1500
+	at := 300 + r.IntN(s.Millis/4)
+	s.Faults = append(s.Faults,
+		Fault{Kind: Kill, Node: follower, AtMillis: at, ForMillis: alone + r.IntN(200)},
+		Fault{Kind: Kill, Node: leader, AtMillis: at + alone, ForMillis: 10},
+		Fault{Kind: Slow, Node: leader, AtMillis: at + alone, ForMillis: 600, Amount: pickInt(r, 100, 300, 1000)})
 }
 
 // addUndelete keeps deleted topics, also those that other clients delete, and adds an undeleter.

@@ -39,6 +39,7 @@ var (
 	AnswersInOrder             = invariant("answers-in-order", "A connection's requests are answered in their order, each once.")
 	AnswersParse               = invariant("answers-parse", "Every response can be decoded as its version demands.")
 	ProducerGoesOn             = invariant("producer-goes-on", "A producer whose sequences are in order is not refused.")
+	BatchesKeepOrder           = invariant("batches-keep-order", "A connection's batches are appended in the order of its requests.")
 	RefusedInTurn              = invariant("refused-in-turn", "After a batch that a full disk has refused, the producer's batches in flight get the same error, and not OUT_OF_ORDER_SEQUENCE_NUMBER.")
 	EveryoneIsServed           = invariant("everyone-is-served", "Once the faults are over, every client is served within the bound.")
 	RecoveryTwiceIsOnce        = invariant("recovery-twice-is-once", "A log that is recovered a second time is what it was after the first.")

@@ -46,6 +46,7 @@ type partitionWriter struct {
 	made            int
 	// lastMade: it has made the record that must get through after the faults.
 	lastMade bool
+	lastAck  lastAck
 }
 
 func newProducer(w World, h *check.History, s Spec, t *check.Topic) *producer {
@@ -269,6 +270,7 @@ func (p *producer) writerOf(s *sentBatch) *partitionWriter {
 func (p *producer) handleResult(l *partitionWriter, s *sentBatch, code message.Code, base int64) {
 	switch code {
 	case message.OK:
+		p.checkOrder(l, s, base)
 		p.history.Acked(s.Batch, base)
 		// A partition that did not know the producer begins its sequence with the first batch that
 		// gets through (S23).
