@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/transport/http"
 )
 
@@ -50,11 +51,31 @@ func (n *Node) readiness() http.Readiness {
 	case s.led > 0 && s.underMinISR == s.led:
 		return http.Readiness{Unready: fmt.Sprintf("all %d partitions that this node leads have fewer replicas in sync than min.insync.replicas", s.led)}
 	}
+	if healing := n.countHealing(img); healing > 0 {
+		return http.Readiness{Unready: fmt.Sprintf("%d damaged replicas here are being repaired", healing)}
+	}
 	n.caughtUp.Store(true)
 	if s.underMinISR > 0 {
 		return http.Readiness{Note: fmt.Sprintf("%d of %d partitions that this node leads have fewer replicas in sync than min.insync.replicas, and refuse writes with acks=all", s.underMinISR, s.led)}
 	}
 	return http.Readiness{Note: probationNote(me)}
+}
+
+// countHealing returns how many replicas count as no copy yet, although they may be in sync. It is 0
+// once the node has been ready, and leaves out damage that no other replica repairs.
+func (n *Node) countHealing(img *image.Image) (count int) {
+	if n.caughtUp.Load() {
+		return 0
+	}
+	for t := range img.StoredTopics() {
+		for i := range int32(len(t.Partitions)) {
+			view, ok := n.stage.Published(message.PartitionAt(n.config.ID, t.PartitionID(i))).(logview.View)
+			if ok && view.Bounds().Healing {
+				count++
+			}
+		}
+	}
+	return count
 }
 
 const noController = "no controller is reached: writes are refused until a majority of the metadata quorum is there"

@@ -83,6 +83,13 @@ func (k *compaction) checkSoon(c stage.Context, l localLog) {
 	}
 }
 
+// resumeAfterRepair compacts a log again whose last pass may have ended at damage.
+func (k *compaction) resumeAfterRepair(c stage.Context, l localLog) {
+	k.disabled = false
+	k.sealedAtCheck = -1
+	k.checkSoon(c, l)
+}
+
 func (k *compaction) checkIn(c stage.Context, delay time.Duration) {
 	k.checkScheduled = true
 	c.After(min(delay, timerDelayMax), &checkDirty{})

@@ -114,6 +114,7 @@ func (p *Partition) checkDamage(c stage.Context) {
 	}
 	if l.open && len(p.repairs.damaged) == 0 {
 		l.DiscardRefill()
+		p.compaction.resumeAfterRepair(c, l)
 	}
 	p.publishDamage(c)
 	p.advanceRefill(c)

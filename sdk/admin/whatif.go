@@ -109,7 +109,9 @@ func (m *lossModel) load(ctx context.Context, c *Client, reports []NodeVitals) (
 	case topicsErr != nil:
 		return nil, fmt.Errorf("ask for the settings of the topics: %w", topicsErr)
 	}
+	m.damaged = map[int32][]string{}
 	for i := range reports {
+		m.damaged[reports[i].ID] = reports[i].Disk.Damaged
 		m.isDiskFull[reports[i].ID] = lacksMetadataRoom(reports[i].Disk)
 	}
 	if groupsErr != nil {

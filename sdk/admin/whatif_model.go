@@ -34,6 +34,8 @@ type lossModel struct {
 	isAlive map[int32]bool
 	// isDiskFull is set for a node that cannot store metadata, and so does not count for a majority.
 	isDiskFull map[int32]bool
+	// damaged has the names of the partitions whose logs a node reports as damaged.
+	damaged map[int32][]string
 	// groups are sorted names. Without them and topicIDs, an outage names no groups and no streams.
 	groups   []string
 	topicIDs map[string][16]byte
@@ -174,12 +176,21 @@ func (m *lossModel) effect(s Partition, lost []int32) Effect {
 		return EffectUncleanElection
 	case len(inSync) == 0:
 		return EffectNoLeader
+	case !m.hasWholeCopy(s, inSync) && m.hasWholeCopy(s, m.left(s.ISR, nil)):
+		return EffectOnlyDamaged
 	case len(inSync) < m.topics[s.Topic].minISROf(s):
 		return EffectBelowMinISR
 	case !m.spansEnoughRacks(s, inSync):
 		return EffectBelowMinRacks
 	}
 	return ""
+}
+
+// hasWholeCopy reports whether one of the nodes knows of no damage in its replica.
+func (m *lossModel) hasWholeCopy(s Partition, nodes []int32) bool {
+	return slices.ContainsFunc(nodes, func(id int32) bool {
+		return len(m.damaged[id]) == 0 || !slices.Contains(m.damaged[id], s.Name())
+	})
 }
 
 // minISROf returns how many replicas must be in sync for writes with acks=all, by the settings of

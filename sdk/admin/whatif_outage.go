@@ -56,6 +56,8 @@ const (
 	EffectNoLeader Effect = "no-leader"
 	// EffectUncleanElection means that a replica that is out of sync leads, and records are lost.
 	EffectUncleanElection Effect = "unclean-election"
+	// EffectOnlyDamaged means that every in-sync replica that is left has lost records.
+	EffectOnlyDamaged Effect = "only-damaged-replicas"
 	// EffectBelowMinISR means that min.insync.replicas refuses writes with acks=all.
 	EffectBelowMinISR Effect = "below-min-isr"
 	// EffectBelowMinRacks means that min.insync.racks refuses writes with acks=all.
@@ -67,7 +69,7 @@ func (e Effect) harm() int {
 	switch e {
 	case EffectNoLeader:
 		return 3
-	case EffectUncleanElection:
+	case EffectUncleanElection, EffectOnlyDamaged:
 		return 2
 	case EffectBelowMinISR, EffectBelowMinRacks:
 		return 1
@@ -144,6 +146,7 @@ func (o *Outage) Details() (lines []string) {
 	}
 	addPartitions(EffectNoLeader, "has", "have", " no leader and cannot be read or written")
 	addPartitions(EffectUncleanElection, "loses", "lose", " acknowledged records in an unclean leader election")
+	addPartitions(EffectOnlyDamaged, "has", "have", " only damaged replicas left, so some records cannot be read")
 	addPartitions(EffectBelowMinISR, "is below min.insync.replicas and refuses", "are below min.insync.replicas and refuse", " writes with acks=all")
 	addPartitions(EffectBelowMinRacks, "is below min.insync.racks and refuses", "are below min.insync.racks and refuse", " writes with acks=all")
 	add(slices.ContainsFunc(o.Partitions, StoppedPartition.IsDeleted),

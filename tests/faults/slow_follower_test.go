@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -22,6 +23,32 @@ func TestSlowFollowerStepsAside(t *testing.T) {
 	long.Skip(t)
 	t.Run("throttled", func(t *testing.T) { checkSlowFollower(t, nil, throttle) })
 	t.Run("lossy", func(t *testing.T) { isolate(t, func() { checkSlowFollower(t, wire.New(t, 3), losePackets) }) })
+}
+
+// TestSlowFollowerReturnsWhenItIsNeeded stops another node cleanly during the probation.
+func TestSlowFollowerReturnsWhenItIsNeeded(t *testing.T) {
+	long.Skip(t)
+	s := &site{Cluster: broker.NewCluster(t, places(t, 3))}
+	a := &apps{ledger: newLedger(), t: t, site: s, topic: "orders"}
+	createTopic(t, s.Cluster, a.topic, appPartitions)
+	a.startFranz()
+	a.awaitServed("before the fault", time.Now())
+	witness := s.controller(t)
+	slow := witness%3 + 1
+	undo := throttle(t, s, slow)
+	wait.Until(t, 90*time.Second, "the probation", func() bool {
+		time.Sleep(500 * time.Millisecond)
+		_, metrics, _ := httpGet(s.Node(witness), "/metrics")
+		return strings.Contains(metrics, fmt.Sprintf(`troupe_node_probation{node="%d"`, slow))
+	})
+	other := s.Node(slow%3 + 1)
+	other.Signal(syscall.SIGTERM)
+	other.Wait()
+	a.awaitServed("with the slow node", time.Now())
+	undo()
+	other.Start()
+	awaitFullISRs(t, s.Cluster, a.topic)
+	a.finish(&lastingRow{})
 }
 
 func throttle(t *testing.T, s *site, node int32) (undo func()) {

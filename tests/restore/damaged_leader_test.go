@@ -60,7 +60,7 @@ func TestAWholeReplicaThatReturnsLateHealsTwoDamagedOnes(t *testing.T) {
 	for _, n := range []int32{1, 2} {
 		segments, err := filepath.Glob(filepath.Join(c.Node(n).Data, "topics/*/0/*.log"))
 		c.must(err)
-		c.must(os.Remove(segments[n]))
+		c.must(os.Remove(segments[1]))
 	}
 	var starts sync.WaitGroup
 	starts.Go(func() { c.Node(1).Start() })
