@@ -61,8 +61,8 @@ func (n *Node) readiness() http.Readiness {
 	return http.Readiness{Note: probationNote(me)}
 }
 
-// countHealing returns how many replicas count as no copy yet, although they may be in sync. It is 0
-// once the node has been ready, and leaves out damage that no other replica repairs.
+// countHealing returns how many replicas count as no copy yet, although they may be in sync. It is
+// 0 once the node has been ready, and leaves out damage that no other replica repairs.
 func (n *Node) countHealing(img *image.Image) (count int) {
 	if n.caughtUp.Load() {
 		return 0

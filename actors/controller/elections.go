@@ -158,7 +158,8 @@ func (k *Controller) campaign(c stage.Context, m *campaign) {
 	k.campaignSoon(c, electionTrips*k.longestRoundTrip(c), m.tries-1)
 }
 
-// awaitsVotes reports whether a campaign would end another election whose votes may still be synced.
+// awaitsVotes reports whether a campaign would end another election whose votes may still be
+// synced.
 func (k *Controller) awaitsVotes(m *campaign) bool {
 	isSaving := k.store.savedState < k.store.state.number
 	isCandidate := k.raft.BasicStatus().RaftState == raft.StateCandidate && !m.afterRefusal

@@ -359,7 +359,9 @@ func (p *Partition) receiveVerification(c stage.Context) {
 func (p *Partition) receiveRepair(c stage.Context) {
 	switch m := c.Message().(type) {
 	case *repairRead:
-		p.repairReadDone(c, m)
+		if damage := m.answer(c, p.compaction.refills); damage != nil && p.phase == open {
+			p.damageFound(c, *damage)
+		}
 	case *message.RepairFetched:
 		p.repairFetched(c, m)
 	case *logview.Damaged:
@@ -376,7 +378,7 @@ func (p *Partition) receiveRepair(c stage.Context) {
 		p.advanceRefill(c)
 	case *forgetDamagedFollowers:
 		p.damagedFollowers.forget(c)
-		p.publishDamage(c)
+		p.damageFound(c)
 	case *logProved:
 		if damaged := p.proof.proved(c, p.localLog(), m); len(damaged) > 0 {
 			p.damageFound(c, damaged...)
@@ -386,7 +388,9 @@ func (p *Partition) receiveRepair(c stage.Context) {
 			c.Log().Warn("damaged copy of a log not deleted", "topic", p.replica.Leadership().TopicName, "err", m.err)
 		}
 	case *scrubbed:
-		p.scrubbed(c, m)
+		if p.repairs.scrubDone(m) && p.phase == open {
+			p.damageFound(c, m.damaged...)
+		}
 	case *retryRepair:
 		p.repairs.retryScheduled = false
 		p.repairs.fetch(c, p.localLog())
@@ -521,7 +525,8 @@ func (p *Partition) serveRequest(c stage.Context, r request) {
 	case *message.RepairFetch:
 		p.serveRepair(c, r.from, m)
 	case *message.RefillFetch:
-		p.serveRefill(c, r.from, m)
+		p.usedSinceSweep = true
+		p.compaction.refills.serveRefill(c, p.localLog(), r.from, m)
 	case *message.SetAsideReplica:
 		p.setAsideAndDelete(c, m)
 	case *logview.Damaged: // a reader has found it

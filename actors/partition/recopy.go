@@ -103,8 +103,8 @@ func (r *repairs) escalate(c stage.Context, l localLog, state *replica.Replica, 
 // checkDamage applies that remedy.
 func (p *Partition) checkDamage(c stage.Context) {
 	l := p.localLog()
-	if l.open && p.repairs.forgetAbsent(l) {
-		p.damageFound(c)
+	if l.open {
+		p.repairs.forgetAbsent(l)
 	}
 	switch p.repairs.escalate(c, l, &p.replica, p.removal()) {
 	case resignLeadership:
@@ -116,7 +116,7 @@ func (p *Partition) checkDamage(c stage.Context) {
 		l.DiscardRefill()
 		p.compaction.resumeAfterRepair(c, l)
 	}
-	p.publishDamage(c)
+	p.damageFound(c)
 	p.advanceRefill(c)
 	p.fetch(c)
 }

@@ -271,6 +271,15 @@ type scrubbed struct {
 	err     error
 }
 
+// scrubDone takes that result, and reports whether the part was read.
+func (r *repairs) scrubDone(m *scrubbed) bool {
+	r.scrubbing = false
+	if m.err == nil {
+		r.scrubbedTo = m.next
+	}
+	return m.err == nil
+}
+
 // scrubRange reads and checks about scrubBytes from an offset on.
 func scrubRange(v logview.View, from, end int64) (damaged []logview.Damaged, next int64, err error) {
 	s, err := v.Read(from, end, scrubBytes, true)
@@ -284,10 +293,23 @@ func scrubRange(v logview.View, from, end int64) (damaged []logview.Damaged, nex
 	return damaged, next, err
 }
 
-// damageFound notes new damage, and starts to repair it if there is another replica.
+// describe sets the bounds that concern damage here and at the followers, and reports whether they
+// have changed.
+func (r *repairs) describe(b *logview.Bounds, l *message.Leadership, followers damagedFollowers) bool {
+	before := *b
+	b.Damaged = len(r.damaged)
+	b.Healing = b.Damaged > 0 && len(l.Replicas) > 1 && r.stalls < healingChecks
+	b.DamagedFollowers = followers.mask()
+	return *b != before
+}
+
+// damageFound notes new damage, if there is any, and publishes what is known. It starts a repair
+// if there is another replica.
 func (p *Partition) damageFound(c stage.Context, found ...logview.Damaged) {
 	p.repairs.add(c, p.localLog(), found...)
-	p.publishDamage(c)
+	if p.phase == open && p.viewPublished && p.repairs.describe(&p.published, p.replica.Leadership(), p.damagedFollowers) {
+		p.publishView(c)
+	}
 	p.repairs.fetch(c, p.localLog())
 }
 
@@ -329,14 +351,4 @@ func (p *Partition) repairFetched(c stage.Context, m *message.RepairFetched) {
 		return
 	}
 	r.fetch(c, p.localLog())
-}
-
-func (p *Partition) scrubbed(c stage.Context, m *scrubbed) {
-	p.repairs.scrubbing = false
-	if m.err == nil {
-		p.repairs.scrubbedTo = m.next
-	}
-	if p.phase == open && m.err == nil {
-		p.damageFound(c, m.damaged...)
-	}
 }

@@ -10,18 +10,17 @@ import (
 
 // serveRefill reads batches for another replica's refill. To compaction that is a copy like a new
 // follower's, for which it keeps the tombstones that are still ahead.
-func (p *Partition) serveRefill(c stage.Context, from stage.Caller, m *message.RefillFetch) {
-	answer := &message.RefillFetched{Code: repairCode(&p.replica, &m.RepairFetch), IsCompacted: p.log.Compacted()}
+func (f *freshCopies) serveRefill(c stage.Context, l localLog, from stage.Caller, m *message.RefillFetch) {
+	answer := &message.RefillFetched{Code: l.repairCode(&m.RepairFetch), IsCompacted: l.Compacted()}
 	if answer.Code == message.OK {
 		progress := &message.ReplicaFetch{LogStart: m.LogStart, LogEnd: m.From}
-		answer.MissesTombstones = !p.compaction.refills.admit(from.Address.Node, progress, p.log, m.Next, c.Now())
+		answer.MissesTombstones = !f.admit(from.Address.Node, progress, l.Log, m.Next, c.Now())
 	}
 	if answer.Code != message.OK || answer.MissesTombstones {
 		c.Answer(from, answer)
 		return
 	}
-	p.usedSinceSweep = true
-	p.readForRepair(c, &m.RepairFetch, &repairRead{from: from, refill: answer})
+	l.readForRepair(c, logview.Bounds{}, &m.RepairFetch, repairRead{from: from, refill: answer})
 }
 
 // damagedFollowers are the followers that have asked for a repair lately. They get no readers.
@@ -33,7 +32,7 @@ type damagedFollowers struct {
 // forgetDamagedFollowers is the partition's message to itself while it knows any.
 type forgetDamagedFollowers struct{}
 
-// damagedFollowerPeriod is far above checkDamageInterval, at which such a follower repeats its request.
+// damagedFollowerPeriod is far above checkDamageInterval, at which such a follower asks again.
 const damagedFollowerPeriod = 2 * time.Second
 
 func (d *damagedFollowers) mask() logview.NodeMask { return d.now | d.before }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
 	"github.com/troupe-broker/troupe/persistence/logview"
@@ -16,7 +15,7 @@ import (
 func (p *Partition) serveRepair(c stage.Context, from stage.Caller, m *message.RepairFetch) {
 	if from.Address.Kind == message.KindPartition && p.replica.Leads() {
 		p.damagedFollowers.note(c, from.Address.Node)
-		p.publishDamage(c)
+		p.damageFound(c)
 	}
 	if m.Next == 0 {
 		answer := &message.RepairFetched{Code: message.NotLeaderOrFollower}
@@ -35,7 +34,7 @@ func (p *Partition) serveRepair(c stage.Context, from stage.Caller, m *message.R
 		c.Answer(from, answer)
 		return
 	}
-	if code := repairCode(&p.replica, m); code != message.OK {
+	if code := p.localLog().repairCode(m); code != message.OK {
 		c.Answer(from, &message.RepairFetched{Code: code})
 		return
 	}
@@ -44,29 +43,20 @@ func (p *Partition) serveRepair(c stage.Context, from stage.Caller, m *message.R
 		p.tierLog().offerLost(c, m.From, p.producers.LastStableOffset(p.replica.SharedEnd()))
 		return
 	}
-	p.readForRepair(c, m, &repairRead{from: from})
+	p.localLog().readForRepair(c, p.published, m, repairRead{from: from})
 }
 
 // repairCode returns OK if the records that another replica asks for are the same here.
-func repairCode(r *replica.Replica, m *message.RepairFetch) message.Code {
-	switch leadership := r.Leadership(); {
+func (l localLog) repairCode(m *message.RepairFetch) message.Code {
+	switch leadership := l.leadership; {
 	case m.LeaderEpoch < leadership.LeaderEpoch:
 		return message.FencedLeaderEpoch
 	case m.LeaderEpoch > leadership.LeaderEpoch:
 		return message.UnknownLeaderEpoch
-	case m.From >= m.Next || m.Next > r.SharedEnd():
+	case m.From >= m.Next || m.Next > l.shared:
 		return message.OffsetNotAvailable
 	}
 	return message.OK
-}
-
-// readForRepair reads those records off the actor, into result.
-func (p *Partition) readForRepair(c stage.Context, m *message.RepairFetch, result *repairRead) {
-	v, gaps, maxBytes := p.log.View(p.published), p.log.Gaps(), int(min(max(m.MaxBytes, 0), fetchBytesLimit))
-	c.Offload(readCost, func() any {
-		result.raw, result.err = readBatches(v, m.From, m.Next, maxBytes, gaps)
-		return result
-	})
 }
 
 // repairRead is the result of reading records for another replica off the actor.
@@ -78,8 +68,18 @@ type repairRead struct {
 	err    error
 }
 
-// repairReadDone answers the request with the records.
-func (p *Partition) repairReadDone(c stage.Context, m *repairRead) {
+// readForRepair reads the records that a request asks for, and completes the result with them.
+func (l localLog) readForRepair(c stage.Context, b logview.Bounds, m *message.RepairFetch, result repairRead) {
+	v, gaps, maxBytes := l.View(b), l.Gaps(), int(min(max(m.MaxBytes, 0), fetchBytesLimit))
+	c.Offload(readCost, func() any {
+		result.raw, result.err = readBatches(v, m.From, m.Next, maxBytes, gaps)
+		return &result
+	})
+}
+
+// answer sends the records. It returns the damage that the read has found here; nil if there is
+// none.
+func (m *repairRead) answer(c stage.Context, refills freshCopies) *logview.Damaged {
 	code := message.OK
 	damage, damaged := errors.AsType[*logview.Damaged](m.err)
 	switch {
@@ -95,12 +95,10 @@ func (p *Partition) repairReadDone(c stage.Context, m *repairRead) {
 	} else {
 		m.refill.Code = code
 		m.refill.Batches = m.raw
-		p.compaction.refills.sending(m.from.Address.Node, m.raw)
+		refills.sending(m.from.Address.Node, m.raw)
 		c.Answer(m.from, m.refill)
 	}
-	if damaged && p.phase == open {
-		p.damageFound(c, *damage)
-	}
+	return damage
 }
 
 // readBatches reads whole batches into one buffer of bufpool and checks them. It returns those

@@ -27,7 +27,7 @@ func (p *Partition) publishBounds(c stage.Context) {
 	stable := max(min(p.producers.LastStableOffset(committed), stableCut), p.log.Start())
 	p.published = logview.Bounds{LogStart: p.log.Start(), HighWatermark: committed, LastStableOffset: stable, LogEnd: p.log.End(),
 		Leader: leadership.Leader, LeaderEpoch: leadership.LeaderEpoch, IsLeader: p.replica.Leads(), Resigned: p.replica.Resigned()}
-	p.describeDamage(&p.published)
+	p.repairs.describe(&p.published, leadership, p.damagedFollowers)
 	p.published.SyncedEnd = p.replica.SyncedEnd()
 	p.published.Tier = leadership.Tier
 	p.published.AtCut = committed >= cut
@@ -38,22 +38,6 @@ func (p *Partition) publishBounds(c stage.Context) {
 	p.viewPublished = true
 	p.publishView(c)
 	p.tiers.checkSoon(c, p.tierLog())
-}
-
-// describeDamage sets the bounds that concern damage here and at the followers.
-func (p *Partition) describeDamage(b *logview.Bounds) {
-	b.Damaged = len(p.repairs.damaged)
-	b.Healing = b.Damaged > 0 && len(p.replica.Leadership().Replicas) > 1 && p.repairs.stalls < healingChecks
-	b.DamagedFollowers = p.damagedFollowers.mask()
-}
-
-// publishDamage publishes those bounds if they have changed.
-func (p *Partition) publishDamage(c stage.Context) {
-	before := p.published
-	p.describeDamage(&p.published)
-	if p.phase == open && p.viewPublished && p.published != before {
-		p.publishView(c)
-	}
 }
 
 // publishSynced publishes a sync of records that were committed before it.

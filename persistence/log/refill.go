@@ -18,9 +18,10 @@ import (
 //	StartRefill ─▶ Write, … ─▶ Finish ─▶ sync UnsyncedFiles ─▶ InstallRefill
 //
 // Two compacted logs can be mixed only above the last tombstone or marker that either has removed.
-// Suppose this log has removed a key at offset 100 together with its tombstone at 900, and the other
-// replica has done neither. Its copy of offset 100 would bring the key back. So in such a case the
-// refill takes everything from the log start up to the last removal, from one other replica.
+// Suppose this log has removed a key at offset 100 together with its tombstone at 900, and the
+// other replica has done neither. Its copy of offset 100 would bring the key back. So in such a
+// case the refill takes everything from the log start up to the last removal, from one other
+// replica.
 type Refill struct {
 	log *Log
 	// from is the base of the first replaced segment, and to that of the segment after the last.
@@ -89,8 +90,8 @@ func (r *Refill) SkipTo(offset int64) {
 	r.isCompacted = true
 }
 
-// Write adds batches. isCompacted reports whether the log that they are from may have gaps. After an
-// error the refill must be discarded.
+// Write adds batches. isCompacted reports whether the log that they are from may have gaps. After
+// an error the refill must be discarded.
 func (r *Refill) Write(raw []byte, isCompacted bool) error {
 	l := r.log
 	r.isCompacted = r.isCompacted || isCompacted
@@ -188,7 +189,7 @@ func (r *Refill) seal(bound int64) {
 // Finish ends the last new segment, once Next has reached End. UnsyncedFiles must then be synced.
 func (r *Refill) Finish() error {
 	l := r.log
-	if r.open == nil || r.last.NextOffset() < r.to { // a segment that ends early would count as damaged
+	if r.open == nil || r.last.NextOffset() < r.to { // an early end would count as damage
 		if err := r.add(r.placeholder()); err != nil {
 			return fmt.Errorf("refilling %s: %w", l.dir.name, err)
 		}

@@ -105,7 +105,8 @@ func (r *recovery) finishRefill(names []string) ([]string, error) {
 
 // InstallRefill puts the finished and synced segments in the place of the old ones, durably. It
 // returns nil, and discards the refill, if the old ones have changed too much. Older views keep the
-// old files until those of ReplacedFiles are deleted. After an error the log has to be opened again.
+// old files until those of ReplacedFiles are deleted. After an error the log has to be opened
+// again.
 //
 // isTxnStateLost reports that transactions have ended while their first batches were unreadable.
 func (l *Log) InstallRefill(isTxnStateLost bool) (installed *Refill, err error) {

@@ -90,8 +90,8 @@ func (d *diary) cleanAt(hours int) {
 	d.clean(o)
 }
 
-// TestARefillSurvivesEveryCrash lets two replicas compact on their own, or not at all. After a crash
-// the log is either still damaged, or has exactly the keys that were written last.
+// TestARefillSurvivesEveryCrash lets two replicas compact on their own, or not at all. After a
+// crash the log is either still damaged, or has exactly the keys that were written last.
 func TestARefillSurvivesEveryCrash(t *testing.T) {
 	for seed := range uint64(120) {
 		var files *vfs.MemoryFS
@@ -152,8 +152,8 @@ func TestARefillSurvivesEveryCrash(t *testing.T) {
 	}
 }
 
-// TestARefillKeepsAbortedRecordsHidden has transactions that begin and end on both sides of the lost
-// segment. The log has indexed the later markers without knowing their first batches.
+// TestARefillKeepsAbortedRecordsHidden has transactions that begin and end on both sides of the
+// lost segment. The log has indexed the later markers without knowing their first batches.
 func TestARefillKeepsAbortedRecordsHidden(t *testing.T) {
 	for seed := range uint64(30) {
 		chance := rand.New(rand.NewPCG(seed, 2))

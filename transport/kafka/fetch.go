@@ -260,8 +260,7 @@ func checkLeaderEpoch(clientEpoch, epoch int32, otherwise message.Code) message.
 // readView reads a partition's view: epochs, bounds, then batches.
 func (f *fetch) readView(c stage.Context, p *session.Partition, view logview.View) session.Result {
 	b := view.Bounds()
-	// A damaged follower sends its readers back to the leader, which then keeps them.
-	if !b.IsLeader && (!p.Metadata.Follower || b.Damaged > 0) {
+	if !b.IsLeader && !p.Metadata.Follower {
 		return session.Result{Code: checkLeaderEpoch(p.LeaderEpoch, b.LeaderEpoch, message.NotLeaderOrFollower)}
 	}
 	if code := checkLeaderEpoch(p.LeaderEpoch, b.LeaderEpoch, message.OK); code != message.OK {
@@ -287,6 +286,10 @@ func (f *fetch) readView(c stage.Context, p *session.Partition, view logview.Vie
 	}
 	if p.Offset < b.Start() || p.Offset > b.LogEnd {
 		return session.Result{Code: message.OffsetOutOfRange}
+	}
+	// An error would not send franz-go back to the leader.
+	if p.Metadata.Follower && b.Damaged > 0 && p.Metadata.Leader != message.NoNode {
+		return session.Result{Bounds: b, Redirected: true, PreferredReplica: p.Metadata.Leader}
 	}
 	if f.rack != "" && !p.Metadata.Follower && p.Offset <= b.HighWatermark {
 		if n := f.closestReplica(p.Metadata.ID, b.DamagedFollowers); n != message.NoNode {
