@@ -30,7 +30,8 @@ const (
 	// the reports of failovers, placeholders for lost objects, counts of abort markers, and deleted
 	// topics that can return.
 	Level6
-	// Level7 has the formats of release 0.7.0.
+	// Level7 has the refill of damaged segments, a topic ID for each name, transactions that pass a
+	// deleted topic, and static members and warm-up tasks of streams groups.
 	Level7
 
 	// NewestLevel is the level of this program.

@@ -12,6 +12,6 @@ var brokerDeleted = []Setting{
 			"The default is one day in a cluster that was founded with release 0.6 or later. See docs/operate/undelete.md."},
 	{Name: DeletedTopicPartitions, Type: Int, Default: "5000", Min: 1, MinSet: true, Dynamic: ClusterWide,
 		TroupeOnly: true,
-		Doc: "Most partitions that deleted topics may have together. Beyond that, the oldest are purged, " +
-			"but never those of the latest request."},
+		Doc: "Most partitions that deleted topics may have together. Beyond that, tiny and short-lived " +
+			"ones are purged first, then the oldest, but never those of the latest request."},
 }

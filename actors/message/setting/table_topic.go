@@ -65,7 +65,8 @@ var topicSettings = []Setting{
 	{Name: "min.compaction.lag.ms", Type: Long, Default: "0", Min: 0, MinSet: true, Synonyms: []Synonym{{Name: "log.cleaner.min.compaction.lag.ms"}},
 		Doc: "Minimum age of records that are compacted."},
 	{Name: "max.compaction.lag.ms", Type: Long, Default: maxInt64, Min: 1, MinSet: true, Synonyms: []Synonym{{Name: "log.cleaner.max.compaction.lag.ms"}},
-		Doc: "Maximum age that a record reaches before the log is compacted, whatever min.cleanable.dirty.ratio says."},
+		Doc: "Age of a record from which its log is compacted, whatever min.cleanable.dirty.ratio says. " +
+			"As in Kafka, the active segment waits until a later write starts a new one."},
 	{Name: "min.cleanable.dirty.ratio", Type: Double, Default: "0.5", Min: 0, MinSet: true, Max: 1, MaxSet: true, Synonyms: []Synonym{{Name: "log.cleaner.min.cleanable.ratio"}},
 		Doc: "Minimum share of the log that must be new since its last compaction before it is compacted again."},
 	{Name: "unclean.leader.election.enable", Type: Boolean, Default: "false", Synonyms: []Synonym{{Name: "unclean.leader.election.enable"}},
