@@ -36,10 +36,12 @@ var ErrUnsupported = errors.New("this broker has no mirrors: it is not Troupe, o
 // Client asks the leader of the metadata quorum. It is for one goroutine.
 type Client struct {
 	kafka *kgo.Client
-	// leader is nil until a reply names it, and after an error.
+	// leader is the node to ask next; nil: any.
 	leader kmsg.Requestor
 	// reached: a broker has replied, so an error of the network can pass.
 	reached bool
+	// turn counts the calls of nextNode.
+	turn int
 }
 
 // NewClient returns a client that uses a connection.
@@ -106,11 +108,28 @@ func (c *Client) ask(ctx context.Context, query protocol.MirrorQuery) (protocol.
 		c.leader = nil
 		if errors.Is(err, kerr.NotController) && reply.Leader >= 0 {
 			c.leader = c.kafka.Broker(int(reply.Leader))
+		} else if errors.Is(err, kerr.NotController) {
+			c.leader = c.nextNode(ctx)
 		}
 		if n > 0 && !polling.Wait(ctx, n) {
 			return reply, err
 		}
 	}
+}
+
+// nextNode returns the nodes in turn; nil if they are unknown. A node that knows no leader may be
+// cut off from the others, so asking it again would not help.
+func (c *Client) nextNode(ctx context.Context) kmsg.Requestor {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	q := kmsg.NewPtrMetadataRequest()
+	q.Topics = []kmsg.MetadataRequestTopic{}
+	r, err := q.RequestWith(ctx, c.kafka)
+	if err != nil || len(r.Brokers) == 0 {
+		return nil
+	}
+	c.turn++
+	return c.kafka.Broker(int(r.Brokers[c.turn%len(r.Brokers)].NodeID))
 }
 
 func (c *Client) askOnce(ctx context.Context, query protocol.MirrorQuery) (reply protocol.MirrorReply, err error) {
