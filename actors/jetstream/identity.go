@@ -37,7 +37,7 @@ func identityOf(c stage.Context, t *image.Topic, stream string) string {
 type identityCheck struct {
 	// expected is the identity without which the request is refused; empty: any.
 	expected string
-	// found is that of the stream whose leader was asked last.
+	// found is the identity of the stream whose leader was asked last.
 	found string
 }
 

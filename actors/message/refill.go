@@ -11,7 +11,7 @@ type RefillFetch struct {
 
 // RefillFetched answers RefillFetch. Without batches, compaction has left none in the range.
 type RefillFetched struct {
-	// Code is that of RepairFetched.
+	// Code has the same values as in RepairFetched.
 	Code Code
 	// IsCompacted: offsets and records may be missing.
 	IsCompacted bool

@@ -111,8 +111,8 @@ func (r *refill) ask(c stage.Context, l localLog) {
 		r.fail(c, l, errors.New("there is no other replica"))
 		return
 	}
-	m := &message.RefillFetch{LogStart: l.Start(), RepairFetch: message.RepairFetch{
-		LeaderEpoch: l.leadership.LeaderEpoch, From: l.Refill().Next(), Next: r.missingTo, MaxBytes: l.carried.FetchMaxBytes}}
+	m := &message.RefillFetch{LogStart: l.Start(), RepairFetch: message.RepairFetch{From: l.Refill().Next(),
+		Next: r.missingTo, LeaderEpoch: l.leadership.LeaderEpoch, MaxBytes: l.carried.FetchMaxBytes}}
 	r.request = c.Ask(message.PartitionAt(others[r.failures%len(others)], l.carried.ID), m, repairTimeout)
 }
 

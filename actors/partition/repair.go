@@ -307,7 +307,8 @@ func (r *repairs) describe(b *logview.Bounds, l *message.Leadership, followers d
 // if there is another replica.
 func (p *Partition) damageFound(c stage.Context, found ...logview.Damaged) {
 	p.repairs.add(c, p.localLog(), found...)
-	if p.phase == open && p.viewPublished && p.repairs.describe(&p.published, p.replica.Leadership(), p.damagedFollowers) {
+	isShown := p.phase == open && p.viewPublished
+	if isShown && p.repairs.describe(&p.published, p.replica.Leadership(), p.damagedFollowers) {
 		p.publishView(c)
 	}
 	p.repairs.fetch(c, p.localLog())

@@ -26,7 +26,8 @@ func (p *Partition) publishBounds(c stage.Context) {
 	// The first records of a transaction may be deleted.
 	stable := max(min(p.producers.LastStableOffset(committed), stableCut), p.log.Start())
 	p.published = logview.Bounds{LogStart: p.log.Start(), HighWatermark: committed, LastStableOffset: stable, LogEnd: p.log.End(),
-		Leader: leadership.Leader, LeaderEpoch: leadership.LeaderEpoch, IsLeader: p.replica.Leads(), Resigned: p.replica.Resigned()}
+		Leader: leadership.Leader, LeaderEpoch: leadership.LeaderEpoch, IsLeader: p.replica.Leads(),
+		Resigned: p.replica.Resigned()}
 	p.repairs.describe(&p.published, leadership, p.damagedFollowers)
 	p.published.SyncedEnd = p.replica.SyncedEnd()
 	p.published.Tier = leadership.Tier

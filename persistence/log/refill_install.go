@@ -152,7 +152,8 @@ func (r *Refill) saveCompaction() error {
 		return nil
 	}
 	if r.from == 0 {
-		if err := l.dir.savePurge(purge{below: r.to, epoch: l.layout.epochs.last()}, l.view(logview.Bounds{})); err != nil {
+		all := purge{below: r.to, epoch: l.layout.epochs.last()}
+		if err := l.dir.savePurge(all, l.view(logview.Bounds{})); err != nil {
 			return err
 		}
 	}

@@ -140,7 +140,8 @@ func TestARefillSurvivesEveryCrash(t *testing.T) {
 		for i, crashed := range crashes {
 			o.FS = crashed
 			again, found := mustOpen(t, o)
-			if names, _ := crashed.List(dir); slices.ContainsFunc(names, isRefilled) || slices.Contains(names, refillName) {
+			names, _ := crashed.List(dir)
+			if slices.ContainsFunc(names, isRefilled) || slices.Contains(names, refillName) {
 				t.Fatalf("seed %d, crash %d leaves %v", seed, i, names)
 			}
 			if len(found.Quarantine) == 0 {
@@ -157,7 +158,8 @@ func TestARefillSurvivesEveryCrash(t *testing.T) {
 func TestARefillKeepsAbortedRecordsHidden(t *testing.T) {
 	for seed := range uint64(30) {
 		chance := rand.New(rand.NewPCG(seed, 2))
-		o := Options{FS: vfs.Memory(vfs.MemoryOptions{}), Dir: dir, CountsAborts: true, Config: Config{SegmentBytes: 500}}
+		o := Options{FS: vfs.Memory(vfs.MemoryOptions{}), Dir: dir, CountsAborts: true}
+		o.Config.SegmentBytes = 500
 		l, _ := mustOpen(t, o)
 		source, _ := mustOpen(t, Options{FS: vfs.Memory(vfs.MemoryOptions{}), Dir: dir})
 		write := func(batches int) {

@@ -85,7 +85,8 @@ func (f *fixture) streamsSamples() map[kmsg.Key]sample {
 				return &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: q.Group, MemberID: q.MemberID}
 			},
 			bad: func(int16) kmsg.Request {
-				return &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: f.groupWithOffset(), MemberID: "member"}
+				return &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{
+					Group: f.groupWithOffset(), MemberID: "member"}
 			}},
 		kmsg.StreamsGroupDescribe: {
 			good: func(v int16) kmsg.Request {

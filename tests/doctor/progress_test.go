@@ -162,7 +162,8 @@ func TestAPartitionWithoutACommitIsNotCaughtUp(t *testing.T) {
 	describe("stopped", `(?s)lag - records, - s  progress unknown.*orders +1 +- +5 +- [^\n]*\n$`)
 	describe("stopped", `"lag": 0,\s*"lag_seconds": 0,\s*"lag_is_partial": true`, "--json")
 	describe("stopped", `"uncommitted_partitions": \[\s*{\s*"topic": "orders",\s*"partition": 1,`, "--json")
-	if out := o.run("group", "list", "--json"); !regexp.MustCompile(`"lag": 0,\s*"lag_is_partial": true`).MatchString(out) {
+	partial := regexp.MustCompile(`"lag": 0,\s*"lag_is_partial": true`)
+	if out := o.run("group", "list", "--json"); !partial.MatchString(out) {
 		t.Errorf("no partial lag of 0: %s", out)
 	}
 	metrics(`troupe_group_lag{group="hung",topic="orders"} 5\n`, `group="hung",progress="stuck"`,

@@ -129,6 +129,17 @@ func backUpAndRestore(t *testing.T, release string) {
 	restored.checkLogs()
 }
 
+func TestReleasedCommandsBackUpARenamedTopic(t *testing.T) {
+	c, store := newNodeWithOldCommands(t, sixth, false), t.TempDir()
+	c.succeeds(1, "topic create first --partitions 1")
+	c.produce("first", "one", "two")
+	c.succeeds(1, "topic delete first")
+	c.succeeds(1, "topic undelete first --as second")
+	c.succeeds(1, "backup create "+store)
+	c.succeeds(1, "restore --topic second=again "+store)
+	c.prints("consume again --from start --until-end", `^one\ntwo\n$`)
+}
+
 // TestReleasedCommandsFailOverAndBack follows docs/operate/disaster-recovery.md. With a standby of
 // the release, each program also copies from the other.
 func TestReleasedCommandsFailOverAndBack(t *testing.T) {

@@ -225,7 +225,11 @@ func (f *fetch) updateMetadata(c stage.Context, p *session.Partition) {
 		return
 	}
 	p.Metadata = session.Metadata{Image: f.image}
-	t, code := f.r.findTopicIn(c, f.image, kmsg.ACLOperationRead, p.Name, p.ID, f.session.ByID)
+	id := p.ID
+	if f.hold != nil { // the backups of 0.6.0 fetch by the stored ID, which they have from their cut
+		id = f.image.PublicID(id)
+	}
+	t, code := f.r.findTopicIn(c, f.image, kmsg.ACLOperationRead, p.Name, id, f.session.ByID)
 	p.Metadata.Code = code
 	if code != message.OK {
 		return

@@ -21,7 +21,7 @@ func TestWhoIsKeptOutOfAnISR(t *testing.T) {
 	}{
 		"healthy":          {sick(message.NoProbation), both, setting.InSync{Replicas: 2}, 7, false},
 		"fenced":           {&message.FenceRecord{Node: 3, Fenced: true}, alone, setting.InSync{Replicas: 2}, 7, true},
-		"stopping":         {&message.DrainRecord{Node: 3, Draining: true}, alone, setting.InSync{Replicas: 2}, 7, true},
+		"stopping":         {&message.DrainRecord{Node: 3, Draining: true}, both, setting.InSync{Replicas: 3}, 7, true},
 		"not needed":       {sick(message.DiskSlow), both, setting.InSync{Replicas: 2}, 7, true},
 		"too few replicas": {sick(message.DiskSlow), both, setting.InSync{Replicas: 3}, 7, false},
 		"too few racks":    {sick(message.DiskSlow), both, setting.InSync{Replicas: 2, Racks: 3}, 7, false},

@@ -52,7 +52,8 @@ func (g *Groups) decideDelegated(now time.Time, ask any) any {
 	case *message.StreamsGroupHeartbeat:
 		return g.streamsHeartbeat(now, m)
 	case *message.SetTopologyDescription:
-		return &message.TopologyDescriptionSet{Problem: setTopologyDescription(g.delegateEnv(now), g.byName[m.Group], m)}
+		problem := setTopologyDescription(g.delegateEnv(now), g.byName[m.Group], m)
+		return &message.TopologyDescriptionSet{Problem: problem}
 	case *message.DescribeStreamsGroups:
 		return describeStreamsGroups(g.byName, m)
 	}

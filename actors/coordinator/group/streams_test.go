@@ -43,7 +43,8 @@ func streamsJoin(id, process string, t *streamsTopology) *streamsRequest {
 // following returns the heartbeat after a response. It reports the response's tasks, if it has any.
 func following(r *streamsResponse) *streamsRequest {
 	return &streamsRequest{Group: "g", MemberID: r.MemberID, MemberEpoch: r.MemberEpoch, EndpointInformationEpoch: r.EndpointInformationEpoch,
-		RebalanceTimeoutMillis: -1, ActiveTasks: r.ActiveTasks, StandbyTasks: r.StandbyTasks, WarmupTasks: r.WarmupTasks}
+		RebalanceTimeoutMillis: -1, ActiveTasks: r.ActiveTasks, StandbyTasks: r.StandbyTasks,
+		WarmupTasks: r.WarmupTasks}
 }
 
 func (w *world) streamsBeat(q *streamsRequest) *streamsResponse {

@@ -73,7 +73,7 @@ type member struct {
 	deadline time.Time
 	// revocationDeadline is zero if there is nothing to revoke.
 	revocationDeadline time.Time
-	// progress is that of its copies of state. It is not stored.
+	// progress shows how far its copies of state are. It is not stored.
 	progress progress
 }
 

@@ -14,7 +14,7 @@ type lease struct {
 	began, until int64
 	// lostAt is when its connection was lost; 0 if it was not.
 	lostAt int64
-	// silence is that of its member since lostAt.
+	// silence measures for how long its member has sent no heartbeat since lostAt.
 	silence silence
 	// offsets were locked with it. Some may have been unlocked since, or moved to another lease.
 	offsets []int64

@@ -128,7 +128,8 @@ func TestAnyAudienceYieldsToAnExpectedOne(t *testing.T) {
 	for _, expected := range [][]string{nil, {"broker"}} {
 		rules := OAuth{Keys: s.keys, SubClaim: "sub", Audience: expected, AnyAudience: true}
 		a := login(t, &Settings{Mechanisms: []Mechanism{OAuthBearer(rules)}}, "OAUTHBEARER")
-		a.Step(environment(), bearer(s.token(map[string]any{"sub": "alice", "aud": "payroll", "exp": noon.Unix() + 60})))
+		claims := map[string]any{"sub": "alice", "aud": "payroll", "exp": noon.Unix() + 60}
+		a.Step(environment(), bearer(s.token(claims)))
 		if a.Authenticated() != (expected == nil) {
 			t.Errorf("with the expected audience %q, authenticated is %v", expected, a.Authenticated())
 		}
