@@ -86,7 +86,7 @@ func (r *repairs) escalate(c stage.Context, l localLog, state *replica.Replica, 
 		if r.handOvers.resigns(c, l, state) {
 			return resignLeadership
 		}
-		if !state.Resigned() {
+		if !state.Resigned() && !may.MustSetAsideLog() {
 			return refillSegments
 		}
 	// Only a log that agrees with the leader's has no records of its own.

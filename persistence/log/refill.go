@@ -95,7 +95,7 @@ func (r *Refill) SkipTo(offset int64) {
 func (r *Refill) Write(raw []byte, isCompacted bool) error {
 	l := r.log
 	r.isCompacted = r.isCompacted || isCompacted
-	if err := l.dir.space().Admit(vfs.Records, int64(len(raw))); err != nil {
+	if err := admitRefill(l.dir.space(), int64(len(raw))); err != nil {
 		return err
 	}
 	var batches []record.Batch
@@ -113,6 +113,18 @@ func (r *Refill) Write(raw []byte, isCompacted bool) error {
 		batches = append(batches, b)
 	}
 	return l.addRepairedEpochs(batches)
+}
+
+// admitRefill keeps a refill far from the disk's reserve. Otherwise each attempt that does not fit
+// would have deleted topics purged, and the records of other partitions refused.
+func admitRefill(space *vfs.Space, bytes int64) error {
+	after := space.State()
+	after.Free -= bytes
+	if after.Total > 0 && after.Shortfall() > 0 {
+		space.Measure() // for the next attempt
+		return vfs.ErrReserved
+	}
+	return space.Admit(vfs.Records, bytes)
 }
 
 // check refuses a batch that cannot be the next. The first one may hold the log start.

@@ -200,3 +200,24 @@ func TestARefillKeepsAbortedRecordsHidden(t *testing.T) {
 		}
 	}
 }
+
+func TestARefillLeavesTheDiskItsRoom(t *testing.T) {
+	const part = 100_000
+	disk := vfs.Memory(vfs.MemoryOptions{})
+	disk.SetCapacity(64 << 20)
+	space := vfs.KeepSpace(vfs.Cached(disk, 4), vfs.SpaceOptions{Reserve: 1 << 20, Now: time.Now})
+	admitted := 0
+	for admitRefill(space, part) == nil {
+		f, err := disk.Create(fmt.Sprint("part-", admitted))
+		if err == nil {
+			_, err = f.WriteAt(make([]byte, part), 0)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		admitted++
+	}
+	if state := space.State(); admitted < 400 || state.Full || state.Shortfall() > part {
+		t.Errorf("after %d parts: %+v", admitted, state)
+	}
+}
