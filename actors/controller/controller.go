@@ -142,6 +142,8 @@ type Controller struct {
 	// campaignsDue counts the timers of campaignSoon that are running.
 	campaignsDue int
 	leaderless   leaderlessTerms
+	// refusedTerm is the last term in which a voter has refused this node its vote.
+	refusedTerm uint64
 	// tickCredit grows by electionTicks with each tick. A tick of raft costs the election timeout.
 	tickCredit uint64
 	preference preference

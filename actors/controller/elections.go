@@ -12,11 +12,7 @@ import (
 )
 
 // campaign is a message to self: stand for election if there is still no leader.
-type campaign struct {
-	tries int
-	// afterRefusal: a voter has refused this node's candidacy.
-	afterRefusal bool
-}
+type campaign struct{ tries int }
 
 // leaderlessTerms counts the terms that this node has entered since it last knew a leader.
 //
@@ -99,23 +95,21 @@ func (k *Controller) forgetLeader(c stage.Context) {
 // retrySplitVote campaigns again if a voter has refused this candidate's last try. A stalled sync
 // lines two candidates up, and raft would leave their tie to the election timeout.
 func (k *Controller) retrySplitVote(c stage.Context, m *raftpb.Message) {
-	if m.GetType() != raftpb.MsgVoteResp || !m.GetReject() || k.campaignsDue > 0 {
+	if m.GetType() != raftpb.MsgVoteResp || !m.GetReject() {
 		return
 	}
-	if s := k.raft.BasicStatus(); s.RaftState == raft.StateCandidate && s.GetTerm() == m.GetTerm() {
-		k.scheduleCampaign(c, k.longestRoundTrip(c), &campaign{tries: 1, afterRefusal: true})
+	k.refusedTerm = max(k.refusedTerm, m.GetTerm())
+	s := k.raft.BasicStatus()
+	if k.campaignsDue == 0 && s.RaftState == raft.StateCandidate && s.GetTerm() == m.GetTerm() {
+		k.campaignSoon(c, k.longestRoundTrip(c), 1)
 	}
 }
 
 // campaignSoon campaigns after a pause, when it is this voter's turn.
 func (k *Controller) campaignSoon(c stage.Context, pause time.Duration, tries int) {
-	k.scheduleCampaign(c, pause, &campaign{tries: tries})
-}
-
-func (k *Controller) scheduleCampaign(c stage.Context, pause time.Duration, m *campaign) {
-	if m.tries > 0 && k.isVoter() {
+	if tries > 0 && k.isVoter() {
 		k.campaignsDue++
-		c.After(pause+k.campaignTurn(c)+time.Duration(c.Rand().Int64N(int64(campaignDelayMax))), m)
+		c.After(pause+k.campaignTurn(c)+time.Duration(c.Rand().Int64N(int64(campaignDelayMax))), &campaign{tries})
 	}
 }
 
@@ -149,19 +143,17 @@ func (k *Controller) campaign(c stage.Context, m *campaign) {
 	if k.leader() != message.NoNode || !k.mayCampaign() {
 		return
 	}
-	if !k.awaitsVotes(m) {
+	// After a failed election, a try must not end another one whose votes may still be synced.
+	s, isPatient, tries := k.raft.BasicStatus(), k.leaderless.failed() > 0, m.tries-1
+	switch {
+	case isPatient && k.store.savedState < k.store.state.number:
+		tries = m.tries
+	case isPatient && s.RaftState == raft.StateCandidate && s.GetTerm() != k.refusedTerm:
+	default:
 		if err := k.raft.Campaign(); err != nil {
 			c.Log().Warn("raft: campaign failed", "err", err)
 		}
 		k.processReady(c)
 	}
-	k.campaignSoon(c, electionTrips*k.longestRoundTrip(c), m.tries-1)
-}
-
-// awaitsVotes reports whether a campaign would end another election whose votes may still be
-// synced.
-func (k *Controller) awaitsVotes(m *campaign) bool {
-	isSaving := k.store.savedState < k.store.state.number
-	isCandidate := k.raft.BasicStatus().RaftState == raft.StateCandidate && !m.afterRefusal
-	return k.leaderless.failed() > 0 && (isSaving || isCandidate)
+	k.campaignSoon(c, electionTrips*k.longestRoundTrip(c), tries)
 }

@@ -28,3 +28,23 @@ func TestAStalledSyncDoesNotCostAnElectionTimeout(t *testing.T) {
 		w.serving(old)
 	}
 }
+
+// TestAVoterWithASlowDiskElectsALeader needs a vote that takes longer than the election timeout.
+func TestAVoterWithASlowDiskElectsALeader(t *testing.T) {
+	w := three(t, controller.Options{})
+	for round := range 10 {
+		w.pass(3 * time.Second)
+		old := w.image(1).Leader
+		survivors := others(old, 1, 2, 3)
+		slow, quick := w.nodes[survivors[round%2]], survivors[1-round%2]
+		slow.syncTime = func() time.Duration { return 3 * time.Second }
+		w.die(old)
+		w.pass(45 * time.Second)
+		if w.image(quick).Alive(old) {
+			t.Fatalf("round %d: the dead leader is not fenced", round)
+		}
+		slow.syncTime = func() time.Duration { return time.Millisecond }
+		w.start(old)
+		w.serving(old)
+	}
+}

@@ -21,9 +21,6 @@ type RefillFetched struct {
 	Batches          []byte
 }
 
-func (*RefillFetch) tag() wireTag   { return wireRefillFetch }
-func (*RefillFetched) tag() wireTag { return wireRefillFetched }
-
 func (m *RefillFetch) fields(c *codec) {
 	m.RepairFetch.fields(c)
 	number(c, &m.LogStart)

@@ -167,6 +167,8 @@ func (*CreateTopics) tag() wireTag            { return wireCreateTopics }
 func (*TopicsCreated) tag() wireTag           { return wireTopicsCreated }
 func (*UndeleteTopic) tag() wireTag           { return wireUndeleteTopic }
 func (*TopicUndeleted) tag() wireTag          { return wireTopicUndeleted }
+func (*RefillFetch) tag() wireTag             { return wireRefillFetch }
+func (*RefillFetched) tag() wireTag           { return wireRefillFetched }
 func (*TopicsDeleted) tag() wireTag           { return wireTopicsDeleted }
 func (*CreatePartitions) tag() wireTag        { return wireCreatePartitions }
 func (*AlterConfigs) tag() wireTag            { return wireAlterConfigs }
