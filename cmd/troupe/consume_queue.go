@@ -130,7 +130,13 @@ func (m *queueConsumer) fail(err error) {
 	m.stop()
 }
 
+// lost ends a command that has an end, whose exit code promises the acknowledgements. Any other goes
+// on: a broker that restarts can apply an acknowledgement, and then refuse its repetition.
 func (m *queueConsumer) lost(err error) {
+	if errors.Is(err, kerr.InvalidRecordState) && !m.limited && !m.flags.untilEnd {
+		printEscaped(m.flags.wait.out, "troupe: warning: a printed record may be delivered again: %v\n", err)
+		return
+	}
 	m.fail(fmt.Errorf("the last printed records are not acknowledged, and may be delivered again: %w", err))
 }
 
