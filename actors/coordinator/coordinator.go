@@ -58,6 +58,8 @@ type Coordinator struct {
 	callers callers
 	// asks are the state machine's own requests without an answer.
 	asks pendingAsks
+	// batchBytesMax is the batchLimit of the coordinator's partition.
+	batchBytesMax int
 	// readBarrier holds replies until the leadership is confirmed.
 	readBarrier readBarrier
 	// writer holds effects until their records are committed.
@@ -137,6 +139,7 @@ func (k *Coordinator) dispatch(c stage.Context) {
 // setLeadership installs a new leadership record. In a new leader epoch of this node the log has to
 // be replayed again.
 func (k *Coordinator) setLeadership(c stage.Context, m *message.Leadership) {
+	k.batchBytesMax = batchLimit(k.opts.BatchBytesMax, &m.Config)
 	epoch := int32(-1)
 	if m.Leader == c.Self().Node {
 		epoch = m.LeaderEpoch
@@ -224,7 +227,7 @@ func (k *Coordinator) applyEffects(c stage.Context, out brain.Effects) {
 		out.Replies = nil
 		k.confirmLeadership(c)
 	}
-	k.writer.add(c.Now(), out, k.opts.BatchBytesMax)
+	k.writer.add(c.Now(), out, k.batchBytesMax)
 	k.write(c)
 	k.setTimer(c)
 }

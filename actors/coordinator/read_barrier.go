@@ -80,7 +80,7 @@ func (k *Coordinator) leadershipConfirmed(c stage.Context) {
 		k.leadershipUnconfirmed(c)
 		return
 	}
-	k.writer.add(c.Now(), brain.Effects{Replies: k.readBarrier.confirming}, k.opts.BatchBytesMax)
+	k.writer.add(c.Now(), brain.Effects{Replies: k.readBarrier.confirming}, k.batchBytesMax)
 	k.readBarrier.request = 0
 	k.readBarrier.confirming = nil
 	k.write(c)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/coordinator/brain"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
@@ -33,6 +34,15 @@ const batchBytesTarget = 256 << 10
 
 // recordOverhead is the most that a record takes beside its key and value.
 const recordOverhead = 24
+
+// batchLimit returns how many bytes of records fit into a batch that the partition accepts. A batch
+// that it refuses would be written again after each replay, such as the offsets of a deleted topic.
+func batchLimit(most int, t *setting.Topic) int {
+	if accepted := min(t.SegmentBytes, int64(t.MaxMessageBytes)) - record.HeaderSize; accepted > 0 {
+		return min(most, int(accepted))
+	}
+	return most
+}
 
 // add queues the effects of one request. Records that exceed a batch of most bytes are spread over
 // several; the state that the first of them leave alone is valid too.

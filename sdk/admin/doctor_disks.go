@@ -157,7 +157,8 @@ func (f *clusterFacts) checkDamage() (findings []Finding) {
 		findings = append(findings, Finding{Kind: FindingDamagedLog, Severity: SeverityCritical, Nodes: []int32{m.ID}, Topics: damaged.topics(),
 			Summary:  fmt.Sprintf("Node %d has damaged logs that are not repaired yet.", m.ID),
 			Evidence: []string{fmt.Sprintf("%s cannot be read, in %s.", text.Plural(d.DamagedRanges, "range"), text.List(d.Damaged))},
-			Remedy: "Check the disk. The node copies the ranges from another live replica. " +
+			Remedy: "Check the disk. The node copies the ranges from another live replica, which in a compacted topic " +
+				"must be whole up to the last removed tombstone. " +
 				"If there is none, stop the node, find the files with 'troupe log verify --data DIRECTORY', and restore them from a backup. " +
 				"If all replicas lack their oldest records, 'troupe topic delete-records' lets readers begin after them."})
 	}

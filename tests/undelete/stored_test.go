@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk/admin"
@@ -138,4 +139,22 @@ func TestATopicOnALostNodeHoldsNoTransactionOnceItIsDeleted(t *testing.T) {
 		return stable["orders"][0].Offset >= 2
 	})
 	c.wantValues("orders", "committed")
+}
+
+func TestTheOffsetsOfADeletedTopicFitIntoSmallSegments(t *testing.T) {
+	c := start(t, 1, "offsets.topic.segment.bytes=4096", "offsets.topic.num.partitions=1")
+	c.run("topic create orders -p 10")
+	var offsets kadm.Offsets
+	for i := range int32(10) {
+		offsets.AddOffset("orders", i, 0, -1)
+	}
+	for i := range 20 {
+		c.must(c.kadm().CommitAllOffsets(c.ctx(), fmt.Sprint("group-", i), offsets))
+	}
+	c.run("topic delete orders")
+	c.run("topic undelete orders")
+	got, err := c.kadm().FetchOffsets(c.ctx(), "group-19")
+	if err != nil || len(got["orders"]) != 10 || strings.Contains(c.Node(1).Log(), "could not be written") {
+		t.Errorf("the offsets are %v: %v", got, err)
+	}
 }
