@@ -95,7 +95,7 @@ func (u *syncUser) awaitEqual() {
 func (u *syncUser) expectNoTraces() {
 	u.Helper()
 	left := u.inSource(`TABLE pg_publication; SELECT * FROM pg_replication_slots WHERE database = current_database();
-		SELECT relname FROM pg_class WHERE relreplident = 'f'`)
+		SELECT relname FROM pg_class WHERE relreplident = 'f'; TABLE pg_event_trigger`)
 	if files, _ := os.ReadDir(u.dir); left != "" || len(files) > 0 {
 		u.Errorf("the source has %q, and the directory %v", left, files)
 	}
@@ -161,7 +161,8 @@ func testSyncInAFolder(u *syncUser) {
 
 	u.inTarget("DELETE FROM orders")
 	u.expect(0, "when the sync starts", "table", "reread", "public.orders")
-	for line := range strings.Lines(u.expect(0, `"event":"following"`, u.sync("--until-idle", "1s", "--json")...)) {
+	const events = `unlimited WAL: .*max_slot_wal_keep_size.*"event":"following"`
+	for line := range strings.Lines(u.expect(0, events, u.sync("--until-idle", "1s", "--json")...)) {
 		must(u.T, json.Unmarshal([]byte(line), new(map[string]any)))
 	}
 	must(u.T, filepath.WalkDir(u.dir, func(path string, _ fs.DirEntry, err error) error {

@@ -33,9 +33,23 @@ func StartPostgres(t *testing.T, settings ...string) *Postgres {
 		found = append(found, path)
 	}
 	broker.Need(t, len(found) == 0, "install PostgreSQL, such as Debian's package postgresql")
+	return startPostgres(t, filepath.Dir(found[len(found)-1]), settings)
+}
+
+// StartPostgres18 starts that version. It is outside the cache, which the user nobody cannot reach.
+func StartPostgres18(t *testing.T, settings ...string) *Postgres {
+	t.Helper()
+	const home = "/var/tmp/troupe-postgres-18"
+	_, err := os.Stat(home + "/.complete")
+	broker.Need(t, err != nil, "run .ci/install, which installs PostgreSQL 18")
+	return startPostgres(t, home+"/bin", settings)
+}
+
+func startPostgres(t *testing.T, bin string, settings []string) *Postgres {
+	t.Helper()
 	addresses, err := freeport.Find(1)
 	must(t, err)
-	p := &Postgres{t: t, bin: filepath.Dir(found[len(found)-1])}
+	p := &Postgres{t: t, bin: bin}
 	_, p.Port, _ = net.SplitHostPort(addresses[0])
 	p.dir, err = os.MkdirTemp("", "troupe-postgres-") // the user nobody cannot reach t.TempDir
 	must(t, err)

@@ -128,8 +128,9 @@ func (s *syncCommand) runConnectors(ctx context.Context, cluster *state.Cluster,
 	p, catalog := s.pipeline, s.env.Catalog
 	s.out.say("start", "Syncing %s to %s as %s, with its state %s.", p.Source, p.Target, p.name, where)
 	if p.hasSlot() {
-		s.out.say("note", "In the source it creates a replication slot and publications named %s, "+
-			"and sets REPLICA IDENTITY FULL on the tables. --remove undoes that.", p.name.slot())
+		s.out.say("note", "In the source it creates a replication slot and publications named %s, and an event "+
+			"trigger if it may. Tables without a key get REPLICA IDENTITY FULL. --remove undoes that.",
+			p.name.slot())
 	} else {
 		s.out.say("note", "It reads the source's binlog, and creates nothing there.")
 	}

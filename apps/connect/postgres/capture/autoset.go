@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -66,5 +67,17 @@ func (d *database) setIdentity(ctx context.Context, t *listed, rule identityRule
 	if rule.index != "" {
 		identity = "USING INDEX " + quote(rule.index)
 	}
-	return d.exec(ctx, "SET LOCAL lock_timeout = '2s'; ALTER TABLE "+quote(t.schema, t.name)+" REPLICA IDENTITY "+identity)
+	table := quote(t.schema, t.name)
+	alter := "ALTER TABLE " + table + " REPLICA IDENTITY " + identity
+	if rule.kind != "FULL" { // the connector then moves a table without an identity to the twin
+		return d.exec(ctx, "SET LOCAL lock_timeout = '2s';"+alter)
+	}
+	err = d.exec(ctx, "BEGIN; SET LOCAL lock_timeout = '2s'; LOCK ONLY "+table)
+	if err == nil {
+		err = d.alterHarmlessly(ctx, table, alter)
+	}
+	if err != nil {
+		return cmp.Or(d.exec(ctx, "ROLLBACK"), err)
+	}
+	return d.exec(ctx, "COMMIT")
 }

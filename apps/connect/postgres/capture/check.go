@@ -177,6 +177,13 @@ func inspect(ctx context.Context, t *connect.Task) (facts map[string]string, err
 			facts["retained WAL"] = text.Bytes(max(int64(s.end-s.restart), 0))
 			facts["unconfirmed WAL"] = text.Bytes(max(int64(s.end-s.confirmed), 0))
 		}
+		unlimited, err := d.describeUnlimitedWAL(ctx)
+		if err != nil {
+			return err
+		}
+		if unlimited != "" {
+			facts["hint"] = "max_slot_wal_keep_size is unlimited, and " + facts["hint"]
+		}
 		return d.addSideEffects(ctx, facts, s)
 	})
 	return facts, err
@@ -202,6 +209,9 @@ func (d *database) addSideEffects(ctx context.Context, facts map[string]string, 
 	if publications != "" && !tablesync.IsOn(d.Config) {
 		facts["while stopped"] = "if a captured table loses its primary key, PostgreSQL refuses its updates and " +
 			"deletes until the connector runs again: give it REPLICA IDENTITY FULL first"
+		if d.version >= generatedVersion {
+			facts["while stopped"] += "; it also does so if a table with FULL gets a generated column"
+		}
 	}
 	if isSynchronous {
 		facts["synchronous standby"] = "commits can wait for the connector instead of a standby: name the standbys in synchronous_standby_names"
@@ -219,6 +229,9 @@ func remove(ctx context.Context, t *connect.Task) error {
 		if err := d.dropOwn(ctx); err != nil {
 			return err
 		}
-		return d.restoreIdentities(ctx)
+		if err := d.restoreIdentities(ctx); err != nil {
+			return err
+		}
+		return d.dropTrigger(ctx)
 	})
 }

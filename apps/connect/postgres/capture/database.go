@@ -16,6 +16,9 @@ import (
 // queryTimeout bounds every statement but those that read a table or create a slot.
 const queryTimeout = 30 * time.Second
 
+// generatedVersion is the first that can publish generated columns, and demands it for an identity.
+const generatedVersion = 180000
+
 // Codes of PostgreSQL's errors.
 const (
 	lockTimeout     = "55P03"

@@ -97,6 +97,19 @@ func testSnapshotChoices(r *rig) {
 	r.expect(r.drain(), "shop-public-a u {id:1} {id:1,n:0} {id:1,n:1}", "shop-public-b c {id:2} null {id:2}")
 }
 
+// testAutosetKeepsWrites has another publication whose column list cannot cover FULL.
+func testAutosetKeepsWrites(r *rig) {
+	r.exec("CREATE TABLE a (id int PRIMARY KEY, n int, secret int); CREATE PUBLICATION theirs FOR TABLE a (id, n)")
+	err := r.open(autosetSetting + "=public.a:FULL")
+	if err == nil {
+		err = r.failure()
+	}
+	r.contains(err, "cannot be applied to public.a: PostgreSQL would then refuse its updates")
+	r.start()
+	r.drain()
+	r.exec("UPDATE a SET n = 1", "DELETE FROM a")
+}
+
 func TestDebeziumDefault(t *testing.T) {
 	for expression, want := range map[string]any{"(gen_random_uuid())::text": "", "('it''s'::text || now())": "it's", "CURRENT_USER": "CURRENT_USER",
 		"NULL::character varying": nil, "": nil} {

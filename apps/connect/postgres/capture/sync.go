@@ -36,7 +36,7 @@ type syncer struct {
 	byStore  map[uint32]*followed
 	bindings map[uint32]*binding
 	// lookups has the keys whose rows must be read before the position is stored.
-	lookups map[*followed][][]string
+	lookups map[*followed]lookupKeys
 	cursors map[*followed]*heldCursor
 	// needsSurvey is set if the catalog has changed since the last survey.
 	needsSurvey atomic.Bool
@@ -63,7 +63,7 @@ func openSync(ctx context.Context, t *connect.SourceTask, o *options) (_ connect
 			return nil, err
 		}
 	}
-	s := &syncer{followed: map[*core.SyncedTable]*followed{}, lookups: map[*followed][][]string{},
+	s := &syncer{followed: map[*core.SyncedTable]*followed{}, lookups: map[*followed]lookupKeys{},
 		cursors: map[*followed]*heldCursor{}}
 	s.sync, err = core.NewSync(t, events, tablesync.Postgres)
 	if err != nil {

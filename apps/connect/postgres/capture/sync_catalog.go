@@ -18,8 +18,10 @@ type catalogTable struct {
 	Schema, Name string
 	// Kind and Identity are relkind and relreplident.
 	Kind, Identity string
-	// IdentityIndex is the index of REPLICA IDENTITY USING INDEX, or 0.
-	IdentityIndex uint32
+	// HasIdentityIndex is set if an index serves as the replica identity.
+	HasIdentityIndex bool
+	// Identifiers has the indexes that could serve so.
+	Identifiers []identifier
 	// Parent is the table of which it is a partition, or 0.
 	Parent uint32
 	// Above names the tables that it inherits from.
@@ -36,6 +38,13 @@ type catalogTable struct {
 	partitions []*catalogTable
 }
 
+// identifier is a unique index without nulls that is checked at once.
+type identifier struct {
+	OID       uint32
+	Name      string
+	IsPrimary bool
+}
+
 // syncPart has the facts of a table or partition that change if rows may have come or gone unseen.
 type syncPart struct {
 	OID  uint32 `json:"oid"`
@@ -46,7 +55,8 @@ type syncPart struct {
 	Member uint32 `json:"member,omitempty"`
 }
 
-// syncKey is the primary key, or else the oldest unique index without nulls.
+// syncKey is the primary key, or else the oldest unique index without nulls. If the replica
+// identity is another index, a key within its columns comes first, since deletes have only those.
 type syncKey struct {
 	keyIndex
 	// Columns has their numbers, and is nil without a key.
@@ -91,6 +101,17 @@ const innerTypesSQL = `WITH RECURSIVE within(kind) AS (SELECT a.atttypid WHERE a
 		(SELECT md5(string_agg((SELECT string_agg(f.xmin::text, ',' ORDER BY f.attnum) FROM pg_attribute f
 			WHERE f.attrelid = (SELECT typrelid FROM pg_type WHERE oid = kind)), ';' ORDER BY kind)) FROM within) AS fields`
 
+// identityIndexSQL finds the index that serves as the replica identity of the table c.
+const identityIndexSQL = `FROM pg_index WHERE indrelid = c.oid AND indisvalid AND indimmediate
+	AND CASE c.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END`
+
+// identifiersSQL returns the identifiers of the table c.
+const identifiersSQL = `SELECT json_agg(json_build_object('oid', indexrelid::int8, 'isPrimary', indisprimary,
+		'name', (SELECT relname FROM pg_class WHERE oid = indexrelid)) ORDER BY indexrelid)
+	FROM pg_index WHERE indrelid = c.oid AND indisunique AND indisvalid AND indimmediate AND indpred IS NULL
+		AND indexprs IS NULL AND NOT EXISTS (SELECT FROM pg_attribute
+			WHERE attrelid = c.oid AND attnum = ANY ((indkey::int2[])[:indnkeyatts - 1]) AND NOT attnotnull)`
+
 // syncKeySQL returns the key of the table c. Chunks need operators that agree with ORDER BY.
 const syncKeySQL = `SELECT json_build_object('columns', numbers, 'primary', indisprimary, 'deferred', NOT indimmediate,
 		'file', (SELECT relfilenode::int8 FROM pg_class WHERE oid = indexrelid),
@@ -101,13 +122,14 @@ const syncKeySQL = `SELECT json_build_object('columns', numbers, 'primary', indi
 		AND indnkeyatts = (SELECT count(*) FROM pg_attribute
 			WHERE attrelid = c.oid AND attnum = ANY (numbers) AND attnotnull AND attgenerated = '')
 		AND (SELECT bool_and(opcdefault AND pg_opclass_is_visible(oid)) FROM pg_opclass WHERE oid = ANY (indclass::oid[]))
-	ORDER BY indisprimary DESC, indexrelid LIMIT 1`
+	ORDER BY numbers <@ (SELECT (indkey::int2[])[:indnkeyatts - 1] ` + identityIndexSQL + ` AND c.relkind = 'r') DESC,
+		indisprimary DESC, indexrelid LIMIT 1`
 
 // catalogSQL takes no lock on any table. $1 is the publication.
 const catalogSQL = `SELECT json_strip_nulls(json_build_object('oid', c.oid::int8, 'file', relfilenode::int8,
 		'link', h.xmin::text, 'member', m.oid::int8, 'schema', nspname, 'name', relname, 'kind', relkind,
 		'identity', relreplident, 'parent', h.inhparent::int8, 'above', ` + ancestorsSQL + `,
-		'identityIndex', (SELECT min(indexrelid)::int8 FROM pg_index WHERE indrelid = c.oid AND indisreplident),
+		'hasIdentityIndex', EXISTS (SELECT ` + identityIndexSQL + `), 'identifiers', (` + identifiersSQL + `),
 		'isLogged', relpersistence = 'p', 'isOwned', pg_has_role(relowner, 'USAGE'),
 		'isReadable', has_table_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'),
 		'hidesRows', row_security_active(c.oid), 'isLimited', jsonb_strip_nulls(to_jsonb(m)) ?| '{prqual,prattrs}',
@@ -194,7 +216,14 @@ func (t *catalogTable) tree() []*catalogTable {
 
 // needsPublishing reports whether the stream lacks the table's own changes, or parts of them.
 func (t *catalogTable) needsPublishing() bool {
-	return t.storesRows() && (t.Member == 0 || t.IsLimited || t.Identity != "f")
+	return t.storesRows() && (t.Member == 0 || t.IsLimited || !t.hasIdentity())
+}
+
+// hasIdentity reports whether the table has the replica identity that a published update needs.
+func (t *catalogTable) hasIdentity() bool { return t.HasIdentityIndex || t.Identity == "f" }
+
+func (t *catalogTable) hasVirtualColumn() bool {
+	return slices.ContainsFunc(t.Columns, func(c syncColumn) bool { return c.Generated == "v" && !c.IsDropped })
 }
 
 // fill returns the cell of a column in the rows that are older than the column. Partitions can

@@ -102,10 +102,10 @@ func (o *options) syncObstacle(t *catalogTable) string {
 		case !p.IsReadable && (p == t || p.needsPublishing()):
 			return fmt.Sprintf("the user cannot read it: run GRANT USAGE ON SCHEMA %s TO %s; GRANT SELECT ON %s TO %[2]s",
 				quote(p.Schema), user, p.quoted())
+		case p.storesRows() && !p.HasIdentityIndex && p.hasVirtualColumn():
+			return fmt.Sprintf("with a virtual generated column, PostgreSQL publishes updates only by a key: "+
+				"give %s a primary key and REPLICA IDENTITY DEFAULT, make the column STORED"+orLeave, p)
 		}
-	}
-	if slices.ContainsFunc(t.Columns, func(c syncColumn) bool { return c.Generated == "v" && !c.IsDropped }) {
-		return "it has a virtual generated column, which PostgreSQL cannot publish: make the column STORED" + orLeave
 	}
 	if t.HidesRows {
 		return fmt.Sprintf("row-level security could hide rows: run ALTER ROLE %s BYPASSRLS"+orLeave, user)

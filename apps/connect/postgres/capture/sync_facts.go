@@ -124,6 +124,8 @@ func (c *syncColumn) continueFrom(old syncColumn, end pglogrepl.LSN) core.Change
 		return core.ColumnRenamed.OfColumn(c.Name)
 	case !isSameType(c.Type, old.Type) || c.Fields != old.Fields || c.Generated != old.Generated:
 		return core.ValuesChanged.Because(c.Name + " has another type")
+	case c.Generated == "v" && c.Version != old.Version: // its values change without a rewrite
+		return core.ValuesChanged.Because(c.Name + " is virtual, and was altered")
 	case !strings.HasPrefix(c.Labels, old.Labels):
 		return core.ValuesChanged.Because(c.Name + " has a renamed label")
 	}

@@ -189,9 +189,9 @@ func testSyncRefusals(r *syncRig) {
 
 // testSyncRemove has two syncs of the same tables, of which the last restores the identities.
 func testSyncRemove(r *syncRig) {
-	const identities = "SELECT string_agg(relreplident::text, '' ORDER BY relname) FROM pg_class WHERE length(relname) = 1"
 	r.exec(plainTable, `CREATE TABLE u (n int NOT NULL UNIQUE); ALTER TABLE u REPLICA IDENTITY USING INDEX u_n_key;
-		CREATE TABLE v (n int); ALTER TABLE v REPLICA IDENTITY FULL`)
+		CREATE TABLE v (n int); ALTER TABLE v REPLICA IDENTITY FULL; CREATE TABLE w (n int);
+		CREATE TABLE x (n int PRIMARY KEY); ALTER TABLE x REPLICA IDENTITY NOTHING`)
 	for _, name := range []string{"remove", "remove_too"} {
 		r.offsets = nil
 		clear(r.copies)
@@ -200,9 +200,11 @@ func testSyncRemove(r *syncRig) {
 	}
 	r.stop()
 	r.must(remove(r.Context(), r.task("slot.name=remove")))
-	r.equal(r.value(identities), "fff")
+	r.equal(r.identities(), "difff")
 	r.must(remove(r.Context(), r.task()))
-	r.equal(r.value(identities), "dif")
+	r.equal(r.identities(), "difdn")
+	r.equal(r.value("SELECT count(*) FROM pg_event_trigger"), "0")
+	r.equal(r.value("SELECT count(*) FROM pg_namespace WHERE nspname ~ 'troupe'"), "0")
 	r.equal(r.value("SELECT count(*) FROM pg_replication_slots WHERE database = 'remove'"), "0")
 	r.equal(r.value("SELECT count(*) FROM pg_publication"), "0")
 }

@@ -6,14 +6,16 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/postgres"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
-// ledgerPrefix begins the name of an empty publication whose comment has the replica identities
-// from before a sync. The ledger is in the database, so it outlasts a reset of the offsets.
+// ledgerPrefix begins the name of an empty publication whose comment has the former replica
+// identities of the tables that a sync has set to FULL. Release 0.6.0 did that to all tables. The
+// ledger is in the database, so it outlasts a reset of the offsets.
 const ledgerPrefix = "troupe_identities_"
 
 // formerIdentity has relreplident, and the OID of the index if there was any.
@@ -22,58 +24,118 @@ type formerIdentity struct {
 	Index uint32 `json:"index,omitempty"`
 }
 
+// ledger has entries by the OIDs of their tables.
+type ledger map[uint32]formerIdentity
+
+// ledgers has the entries of all syncs of a database. If several syncs list a table, the last to
+// remove its entry restores the identity.
+type ledgers struct {
+	// own is nil if this sync has no ledger.
+	own    ledger
+	others ledger
+	// earlier has the entries of the other ledgers whose names sort before ours. A running sync
+	// yields only to those, since two syncs that yield to each other would leave FULL for ever.
+	earlier ledger
+}
+
 func (o *options) ledgerName() string {
 	return fmt.Sprintf("%s%08x", ledgerPrefix, crc32.ChecksumIEEE([]byte(o.mark())))
 }
 
-// readLedgers returns the entries of this sync, which are nil without a ledger, and of all others.
-func (d *database) readLedgers(ctx context.Context) (own, others map[uint32]formerIdentity, err error) {
+func (d *database) readLedgers(ctx context.Context) (ledgers, error) {
 	var name, comment string
-	others = map[uint32]formerIdentity{}
-	err = d.each(ctx, `SELECT pubname, coalesce(obj_description(oid, 'pg_publication'), '') FROM pg_publication
+	l := ledgers{others: ledger{}, earlier: ledger{}}
+	err := d.each(ctx, `SELECT pubname, coalesce(obj_description(oid, 'pg_publication'), '') FROM pg_publication
 		WHERE starts_with(pubname, $1)`, []any{ledgerPrefix}, []any{&name, &comment}, func() {
-		entries := map[uint32]formerIdentity{}
+		entries := ledger{}
 		_ = json.Unmarshal([]byte(comment), &entries) // a table without an entry keeps its identity
 		if name == d.ledgerName() {
-			own = entries
-		} else {
-			maps.Copy(others, entries)
+			l.own = entries
+			return
+		}
+		maps.Copy(l.others, entries)
+		if name < d.ledgerName() {
+			maps.Copy(l.earlier, entries)
 		}
 	})
-	return own, others, err
+	return l, err
 }
 
-// noteIdentities adds the tables that are about to be published to the ledger.
-func (d *database) noteIdentities(ctx context.Context, all, due []*catalogTable) error {
-	own, others, err := d.readLedgers(ctx)
-	next := map[uint32]formerIdentity{}
-	for _, t := range all {
-		if former, has := own[t.OID]; has {
-			next[t.OID] = former
-		}
+// writeLedger replaces this sync's entries.
+func (d *database) writeLedger(ctx context.Context, old, next ledger) error {
+	if maps.Equal(old, next) {
+		return nil
 	}
-	for _, t := range due {
-		if former, has := others[t.OID]; t.Identity != "f" {
-			next[t.OID] = formerIdentity{t.Identity, t.IdentityIndex}
-		} else if has {
-			next[t.OID] = former
-		}
-	}
-	if err != nil || maps.Equal(own, next) {
-		return err
-	}
-	comment, _ := json.Marshal(next) // these types cannot fail
-	statements := markSQL(d.ledgerName(), string(comment))
-	if own == nil {
+	statements := markSQL(d.ledgerName(), string(encodeState(next)))
+	if old == nil {
 		statements = "CREATE PUBLICATION " + quote(d.ledgerName()) + " WITH (publish = '');" + statements
 	}
 	return d.exec(ctx, statements)
 }
 
+// plan returns the next entries of this sync, and the tables that should get their identities back.
+// An entry is written before its table gets FULL, and removed after the table has lost it.
+func (l ledgers) plan(all []*catalogTable, wanted map[uint32]bool) (next ledger, returning map[uint32]bool) {
+	next, returning = ledger{}, map[uint32]bool{}
+	for _, t := range all {
+		former, isOwn := l.own[t.OID]
+		shared, isShared := l.others[t.OID]
+		if !isOwn {
+			former = shared
+		}
+		_, isYielded := l.earlier[t.OID]
+		_, identifies := t.identityClause(former)
+		switch {
+		case wanted[t.OID] && !t.hasIdentity():
+			next[t.OID] = formerIdentity{Kind: t.Identity}
+		case t.Identity != "f", !isOwn && !isShared:
+		case !identifies && (wanted[t.OID] || t.Member != 0):
+			next[t.OID] = former
+		case isOwn && !isYielded:
+			next[t.OID] = former
+			returning[t.OID] = !isShared && t.IsOwned
+		}
+	}
+	return next, returning
+}
+
+// identityClause returns what follows REPLICA IDENTITY for a former identity, and whether the table
+// could be published with it. DEFAULT stands in for an index that is gone.
+func (t *catalogTable) identityClause(former formerIdentity) (clause string, identifies bool) {
+	if former.Kind == "n" {
+		return "NOTHING", false
+	}
+	for _, index := range t.Identifiers {
+		if index.OID == former.Index && former.Kind == "i" {
+			return "USING INDEX " + quote(index.Name), true
+		}
+	}
+	return "DEFAULT", slices.ContainsFunc(t.Identifiers, func(index identifier) bool { return index.IsPrimary })
+}
+
+// restoreIdentity returns errHarmful if another publication has come to need FULL.
+func (d *database) restoreIdentity(ctx context.Context, t *catalogTable, former formerIdentity, failures int) error {
+	clause, identifies := t.identityClause(former)
+	if !identifies { // this also holds for a user who may not write to the table
+		var isPublished bool
+		err := d.scan(ctx, `SELECT EXISTS (SELECT FROM pg_publication_tables JOIN pg_publication USING (pubname)
+			WHERE (pubupdate OR pubdelete) AND schemaname || '.' || tablename = ANY ($1))`,
+			[]any{append([]string{t.String()}, t.Above...)}, &isPublished)
+		if err != nil {
+			return err
+		}
+		if isPublished {
+			return errHarmful
+		}
+	}
+	return d.alterLocked(ctx, t, "ACCESS EXCLUSIVE", "ALTER TABLE "+t.from()+" REPLICA IDENTITY "+clause, failures)
+}
+
 // restoreIdentities undoes REPLICA IDENTITY FULL, unless another sync has the table in its ledger.
 func (d *database) restoreIdentities(ctx context.Context) error {
-	own, others, err := d.readLedgers(ctx)
-	if err != nil || own == nil {
+	const attemptsMax = 10
+	l, err := d.readLedgers(ctx)
+	if err != nil || l.own == nil {
 		return err
 	}
 	all, err := d.readCatalog(ctx)
@@ -81,40 +143,17 @@ func (d *database) restoreIdentities(ctx context.Context) error {
 		return err
 	}
 	for _, t := range all {
-		if former, has := own[t.OID]; has && t.Identity == "f" && t.IsOwned && others[t.OID].Kind == "" {
-			if err := d.restoreIdentity(ctx, t, former); err != nil {
-				return fmt.Errorf("the replica identity of %s cannot be restored, so try again: %w", t, err)
-			}
+		former, has := l.own[t.OID]
+		if !has || t.Identity != "f" || !t.IsOwned || l.others[t.OID].Kind != "" {
+			continue
+		}
+		err := d.restoreIdentity(ctx, t, former, 0)
+		for n := 1; postgres.SQLState(err) == lockTimeout && n <= attemptsMax && delay.For(ctx, time.Second/2); n++ {
+			err = d.restoreIdentity(ctx, t, former, n)
+		}
+		if err != nil && err != errHarmful {
+			return fmt.Errorf("the replica identity of %s cannot be restored, so try again: %w", t, err)
 		}
 	}
 	return d.exec(ctx, "DROP PUBLICATION "+quote(d.ledgerName()))
-}
-
-// restoreIdentity leaves a table alone if its updates would then fail under another publication.
-func (d *database) restoreIdentity(ctx context.Context, t *catalogTable, former formerIdentity) error {
-	const attemptsMax = 10
-	var index string
-	var isPublished bool
-	err := d.scan(ctx, `SELECT coalesce((SELECT relname FROM pg_class JOIN pg_index ON indexrelid = oid
-				WHERE oid = $1 AND indrelid = $2 AND NOT EXISTS (SELECT FROM pg_attribute
-					WHERE attrelid = $2 AND attnum = ANY ((indkey::int2[])[:indnkeyatts - 1]) AND NOT attnotnull)), ''),
-			EXISTS (SELECT FROM pg_publication_tables JOIN pg_publication USING (pubname)
-				WHERE (pubupdate OR pubdelete) AND schemaname || '.' || tablename = ANY ($3))`,
-		[]any{former.Index, t.OID, append([]string{t.String()}, t.Above...)}, &index, &isPublished)
-	identity, identifies := "DEFAULT", t.Key.IsPrimary && !t.Key.IsDeferred
-	if index != "" {
-		identity, identifies = "USING INDEX "+quote(index), true
-	} else if former.Kind == "n" {
-		identity, identifies = "NOTHING", false
-	}
-	if err != nil || (isPublished && !identifies) {
-		return err
-	}
-	for failures := 0; ; failures++ {
-		err := d.alterLocked(ctx, t, "ACCESS EXCLUSIVE",
-			"ALTER TABLE "+t.from()+" REPLICA IDENTITY "+identity, failures)
-		if postgres.SQLState(err) != lockTimeout || failures == attemptsMax || !delay.For(ctx, time.Second/2) {
-			return err
-		}
-	}
 }

@@ -19,9 +19,11 @@ const (
 	partedTable = `CREATE TABLE t (id int PRIMARY KEY, a text) PARTITION BY RANGE (id);
 		CREATE TABLE p PARTITION OF t FOR VALUES FROM (0) TO (10); CREATE TABLE q (a text, id int NOT NULL);
 		ALTER TABLE t ATTACH PARTITION q FOR VALUES FROM (10) TO (20); INSERT INTO t VALUES (1, 'x'), (2, 'y'), (11, 'z')`
-	keylessTable = "CREATE TABLE t (a int NOT NULL, b int NOT NULL); INSERT INTO t VALUES (1, 1), (1, 2);"
-	swapColumns  = "ALTER TABLE t RENAME a TO c; ALTER TABLE t RENAME b TO a; ALTER TABLE t RENAME c TO b;"
-	newPartition = "CREATE TABLE n PARTITION OF t FOR VALUES FROM (20) TO (30);"
+	keylessTable  = "CREATE TABLE t (a int NOT NULL, b int NOT NULL); INSERT INTO t VALUES (1, 1), (1, 2);"
+	swapColumns   = "ALTER TABLE t RENAME a TO c; ALTER TABLE t RENAME b TO a; ALTER TABLE t RENAME c TO b;"
+	toastedColumn = "ALTER TABLE t ADD c text, ALTER c SET STORAGE EXTERNAL; UPDATE t SET c = repeat(a, 4000);"
+	indexIdentity = "ALTER TABLE t ALTER a SET NOT NULL, ADD UNIQUE (a); ALTER TABLE t REPLICA IDENTITY USING INDEX t_a_key;"
+	newPartition  = "CREATE TABLE n PARTITION OF t FOR VALUES FROM (20) TO (30);"
 )
 
 // harmlessMigrations returns pairs of a table and its transactions, with " / " between those.
@@ -39,12 +41,17 @@ func harmlessMigrations() map[string][2]string {
 		"grown":   {partedTable, newPartition + "UPDATE t SET a = 'n'"},
 		"log":     {keylessTable, "INSERT INTO t VALUES (1, 1) / ALTER TABLE t ADD c int DEFAULT 1"},
 		"joins":   {keylessTable + "CREATE UNIQUE INDEX ON t (b, a)", "DELETE FROM t WHERE b = 1 / UPDATE t SET a = 4"},
-		"toasted": {plainTable + "ALTER TABLE t ADD c text, ALTER c SET STORAGE EXTERNAL; UPDATE t SET c = repeat(a, 4000)",
-			"UPDATE t SET a = 'n' / UPDATE t SET id = -id"},
+		"toasted": {plainTable + toastedColumn, "UPDATE t SET a = 'n' / UPDATE t SET id = -id"},
 		"computed": {plainTable + "ALTER TABLE t ADD c text GENERATED ALWAYS AS (a || b) STORED",
 			"UPDATE t SET a = 'n'; INSERT INTO t VALUES (4, 'x', 'y') / UPDATE t SET id = 9 WHERE id = 1"},
 		"deferred": {strings.Replace(plainTable, "KEY", "KEY DEFERRABLE", 1),
 			"UPDATE t SET id = id + 1 / SET CONSTRAINTS ALL DEFERRED; INSERT INTO t VALUES (2); DELETE FROM t WHERE a IS NULL"},
+		"tagged": {plainTable + toastedColumn + indexIdentity,
+			"UPDATE t SET id = -id / UPDATE t SET a = 'n' WHERE id = -1 / DELETE FROM t WHERE id = -2"},
+		"whole": {plainTable + toastedColumn, "ALTER TABLE t REPLICA IDENTITY FULL; UPDATE t SET id = -id / " +
+			"ALTER TABLE t REPLICA IDENTITY DEFAULT; UPDATE t SET a = 'n'"},
+		"wordy": {"CREATE TABLE t (id text PRIMARY KEY, n int); ALTER TABLE t ALTER id SET STORAGE EXTERNAL; " +
+			"INSERT INTO t VALUES (repeat('k', 2500))", "UPDATE t SET n = 1"},
 		"spelled": {"CREATE TABLE t (id bpchar PRIMARY KEY); INSERT INTO t VALUES ('a')", "UPDATE t SET id = 'a '"},
 	}
 }
@@ -63,7 +70,18 @@ func harmfulMigrations() map[string][2]string {
 		"rekeyed": {plainTable, "ALTER TABLE t DROP CONSTRAINT t_pkey; INSERT INTO t VALUES (1); " +
 			"DELETE FROM t WHERE a IS NULL; ALTER TABLE t ADD PRIMARY KEY (id)"},
 		"unkeyed":   {plainTable, "ALTER TABLE t DROP CONSTRAINT t_pkey; UPDATE t SET id = 1"},
-		"identity":  {plainTable, "ALTER TABLE t REPLICA IDENTITY DEFAULT; UPDATE t SET a = 'n'"},
+		"identity":  {plainTable, "ALTER TABLE t REPLICA IDENTITY NOTHING; UPDATE t SET a = 'n'"},
+		"unindexed": {plainTable + indexIdentity, "ALTER TABLE t DROP CONSTRAINT t_a_key; UPDATE t SET a = 'n'"},
+		"beheaded":  {plainTable, "ALTER TABLE t DROP id; DELETE FROM t WHERE a = 'a1'"},
+		"cascaded": {"CREATE DOMAIN k AS int; CREATE TABLE t (id k PRIMARY KEY, a int); INSERT INTO t VALUES (1, 1)",
+			"DROP DOMAIN k CASCADE; UPDATE t SET a = 2"},
+		"replica": {plainTable, "SET LOCAL session_replication_role = replica; " +
+			"ALTER TABLE t DROP CONSTRAINT t_pkey; UPDATE t SET id = 1"},
+		"borrowed": {plainTable + indexIdentity + "ALTER TABLE t REPLICA IDENTITY DEFAULT",
+			"ALTER TABLE t REPLICA IDENTITY USING INDEX t_a_key; UPDATE t SET id = -id; " +
+				"ALTER TABLE t REPLICA IDENTITY DEFAULT"},
+		"uneven": {partedTable + "; ALTER TABLE p ALTER a SET NOT NULL, ADD UNIQUE (a); " +
+			"ALTER TABLE p REPLICA IDENTITY USING INDEX p_a_key", "UPDATE t SET id = 3 WHERE id = 1"},
 		"truncated": {plainTable, "TRUNCATE t; INSERT INTO t VALUES (4)"},
 		"recreated": {plainTable, "DROP TABLE t;" + plainTable + "DELETE FROM t WHERE id = 1"},
 		"exchanged": {plainTable + "CREATE TABLE u (LIKE t INCLUDING ALL)",

@@ -11,12 +11,13 @@ import (
 
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/postgres"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
-// syncPublication names the publication of a sync. It has only tables with REPLICA IDENTITY FULL,
-// so PostgreSQL refuses no update for a missing key. A new partition does not inherit the identity,
-// so each partition is published by itself.
+// syncPublication names the publication of a sync. It has only tables with a replica identity, so
+// PostgreSQL refuses no update for a missing key. A table without one gets FULL. A new partition
+// does not inherit that, so each partition is published by itself.
 func (o *options) syncPublication() string {
 	return fmt.Sprintf("%.48s_sync_%08x", o.Text("publication.name"), crc32.ChecksumIEEE([]byte(o.slot)))
 }
@@ -31,7 +32,6 @@ func (d *database) readRevision(ctx context.Context) (revision string, err error
 // revisePublication creates the publication or resets its options, and drops the connector's
 // earlier publications.
 func (d *database) revisePublication(ctx context.Context) (revision string, err error) {
-	const generatedVersion = 180000
 	p, err := d.findPublication(ctx)
 	if err != nil {
 		return "", err
@@ -55,7 +55,8 @@ func (d *database) revisePublication(ctx context.Context) (revision string, err 
 	return d.readRevision(ctx)
 }
 
-// publisher keeps the chosen tables in the publication, and no others.
+// publisher keeps the chosen tables in the publication, and no others. It takes back each REPLICA
+// IDENTITY FULL that the sync has set and no longer needs.
 type publisher struct {
 	*database
 	// failures has the tables whose last attempt has failed.
@@ -77,6 +78,9 @@ func (s *syncer) watchCatalog(ctx context.Context, revision string) error {
 	}
 	defer d.close()
 	p := publisher{d, map[uint32]publishFailure{}}
+	if err := s.reportRisks(ctx, d); err != nil {
+		return err
+	}
 	var known []*catalogTable
 	var readAt time.Time
 	for pause, version := time.Duration(0), ""; delay.For(ctx, pause); {
@@ -111,6 +115,18 @@ func (s *syncer) watchCatalog(ctx context.Context, revision string) error {
 	return context.Cause(ctx)
 }
 
+// reportRisks installs the event trigger, and reports how the sync can still harm the source.
+func (s *syncer) reportRisks(ctx context.Context, d *database) error {
+	obstacle, err := d.installTrigger(ctx)
+	if err != nil {
+		return err
+	}
+	unlimited, err := d.describeUnlimitedWAL(ctx)
+	s.task.Report(tablestatus.UnprotectedMigrations, describeUnprotected(obstacle))
+	s.task.Report(tablestatus.UnlimitedWAL, unlimited)
+	return err
+}
+
 // catalogVersionSQL is a cheap hint that the catalog has changed. It misses changes of roles.
 const catalogVersionSQL = `SELECT sum(hashtext(xmin::text))::text FROM (SELECT xmin FROM pg_namespace
 	UNION ALL SELECT xmin FROM pg_class WHERE oid >= 16384 UNION ALL SELECT xmin FROM pg_enum
@@ -135,36 +151,56 @@ func (p *publisher) publishChosen(ctx context.Context, all []*catalogTable) (has
 			wanted[part.OID] = isPossible && part.storesRows()
 		}
 	}
+	l, err := p.readLedgers(ctx)
+	if err != nil {
+		return false, err
+	}
+	entries, returning := l.plan(all, wanted)
+	if err := p.writeLedger(ctx, l.own, entries); err != nil {
+		return false, err
+	}
 	var due []*catalogTable
 	for _, t := range all {
-		pending[t.OID] = (wanted[t.OID] && t.needsPublishing()) || (!wanted[t.OID] && t.Member != 0)
+		pending[t.OID] = returning[t.OID] || (wanted[t.OID] && t.needsPublishing()) || (!wanted[t.OID] && t.Member != 0)
 		if pending[t.OID] && time.Now().After(p.failures[t.OID].retryAt) {
 			due = append(due, t)
 		}
 	}
 	maps.DeleteFunc(p.failures, func(oid uint32, _ publishFailure) bool { return !pending[oid] })
-	if due == nil {
-		return false, nil
-	}
-	if err := p.noteIdentities(ctx, all, due); err != nil {
-		return false, err
-	}
 	slices.SortStableFunc(due, func(a, b *catalogTable) int {
 		return p.failures[a.OID].count - p.failures[b.OID].count
 	})
 	for end := time.Now().Add(time.Second); len(due) > 0 && time.Now().Before(end); due = due[1:] {
 		t, count := due[0], p.failures[due[0].OID].count
-		switch err := p.publishTable(ctx, t, count); {
+		if returning[t.OID] {
+			err = p.returnIdentity(ctx, t, entries, count)
+		} else {
+			err = p.publishTable(ctx, t, count)
+		}
+		switch {
 		case err == nil, err == errStale:
 			hasAltered = hasAltered || err == nil
-		case postgres.SQLState(err) == "":
+		case postgres.SQLState(err) == "" && err != errHarmful:
 			return false, err
 		default:
+			if returning[t.OID] {
+				err = fmt.Errorf("it is yet to get its replica identity back: %w", err)
+			}
 			retryAt := time.Now().Add(8 * lockPatience(count))
 			p.failures[t.OID] = publishFailure{count + 1, retryAt, fmt.Sprintf("%s (%v)", t, err)}
 		}
 	}
 	return hasAltered, nil
+}
+
+// returnIdentity leaves FULL for good to a table whose other publications have come to need it.
+func (p *publisher) returnIdentity(ctx context.Context, t *catalogTable, entries ledger, failures int) error {
+	if err := p.restoreIdentity(ctx, t, entries[t.OID], failures); err != nil && err != errHarmful {
+		return err
+	}
+	old := maps.Clone(entries)
+	delete(entries, t.OID)
+	return p.writeLedger(ctx, old, entries)
 }
 
 // lockPatience is how long writers may queue behind a lock request after some failed attempts.
@@ -177,13 +213,13 @@ func (p *publisher) publishTable(ctx context.Context, t *catalogTable, failures 
 	mode, statements := "SHARE ROW EXCLUSIVE", alter+" ADD TABLE ONLY "+t.quoted()
 	if t.Member != 0 {
 		mode, statements = "SHARE UPDATE EXCLUSIVE", alter+" DROP TABLE ONLY "+t.quoted()
-	} else if t.Identity != "f" {
+	} else if !t.hasIdentity() {
 		mode, statements = "ACCESS EXCLUSIVE", "ALTER TABLE ONLY "+t.quoted()+" REPLICA IDENTITY FULL;"+statements
 	}
 	return p.alterLocked(ctx, t, mode, statements, failures)
 }
 
-// alterLocked runs statements if the table still has its name and identity. The mode must be the
+// alterLocked runs statements if the table is unchanged, and stays writable. The mode must be the
 // strongest that they need, since an upgraded lock can fail a migration with a deadlock.
 func (d *database) alterLocked(ctx context.Context, t *catalogTable, mode, statements string, failures int) error {
 	const lock = "BEGIN; SET LOCAL lock_timeout = %d; LOCK ONLY %s IN %s MODE"
@@ -196,14 +232,13 @@ func (d *database) alterLocked(ctx context.Context, t *catalogTable, mode, state
 	var isSame bool
 	err := d.exec(ctx, fmt.Sprintf(lock, lockPatience(failures).Milliseconds(), t.quoted(), mode))
 	if err == nil {
-		err = d.scan(ctx, "SELECT oid = $1 AND relreplident::text = $2 FROM pg_class WHERE oid = to_regclass($3)",
-			[]any{t.OID, t.Identity, t.quoted()}, &isSame)
+		isSame, err = d.isUnchanged(ctx, t)
 	}
 	if err == nil && isSame {
-		err = d.exec(ctx, statements+"; COMMIT")
+		err = d.alterHarmlessly(ctx, t.quoted(), statements)
 	}
 	if err != nil || !isSame {
 		return cmp.Or(d.exec(ctx, "ROLLBACK"), err, errStale)
 	}
-	return nil
+	return d.exec(ctx, "COMMIT")
 }

@@ -16,7 +16,6 @@ import (
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/postgres"
 	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
-	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 const (
@@ -81,9 +80,14 @@ func (s *syncer) endReading(ctx context.Context, f *followed) error {
 	return nil
 }
 
+// outdateKeyless handles a change that does not show the key of its row.
 func (s *syncer) outdateKeyless(f *followed) {
 	if f.Phase != tablestatus.Reading {
-		s.sync.Outdate(f.SyncedTable, "it has changed, and has no key")
+		cause := "it has changed, and has no key"
+		if f.table.Key != nil {
+			cause = "it has changed, and its replica identity or a partition's lacks a part of its key"
+		}
+		s.sync.Outdate(f.SyncedTable, cause)
 		return
 	}
 	f.border.IsOvertaken = true
@@ -292,54 +296,4 @@ func (s *syncer) readingSource(snapshot string) *[16]any {
 	values[sourceTransaction] = nil
 	values[sourceLSN] = int64(s.at.LSN)
 	return &values
-}
-
-func (s *syncer) planLookup(f *followed, row []cell) {
-	s.lookups[f] = append(s.lookups[f], f.table.keyTexts(row))
-	s.events.Bytes += core.BatchBytes / core.BatchRecords
-}
-
-// lookUpRows adds the present rows of the planned keys. A table that stays locked gets a new
-// generation instead, so that the other tables go on.
-func (s *syncer) lookUpRows(ctx context.Context) error {
-	end := time.Now().Add(2 * time.Second)
-	for f, keys := range s.lookups {
-		for f.TakesEvents() {
-			err := s.containFailure(ctx, f, s.inSnapshot(ctx, f, func() error { return s.addRowsOf(ctx, f, keys) }))
-			if err == nil {
-				break
-			}
-			if err != errBusy {
-				return err
-			}
-			if time.Now().After(end) && f.TakesEvents() {
-				s.sync.Outdate(f.SyncedTable, "it was locked when its changed rows had to be read")
-			}
-			delay.For(ctx, linger)
-		}
-	}
-	clear(s.lookups)
-	return nil
-}
-
-func (s *syncer) addRowsOf(ctx context.Context, f *followed, keys [][]string) error {
-	const keysMax = 500
-	t := f.table
-	source := s.sender.newSource(t, s.readingSource("false"))
-	for some := range slices.Chunk(keys, keysMax) {
-		var tuples []string
-		for i := range some {
-			tuples = append(tuples, castParameters(t, t.Key, 1+i*len(t.Key)))
-		}
-		query := fmt.Sprintf("%s WHERE (%s) IN (VALUES (%s))",
-			f.selectFields(), t.keyList(), strings.Join(tuples, "), ("))
-		rows, _, err := s.db.queryRows(ctx, query, slices.Concat(some...), math.MaxInt)
-		if err != nil {
-			return err
-		}
-		for _, row := range rows {
-			s.events.Add(&t.Table, "u", nil, row, source)
-		}
-	}
-	return nil
 }

@@ -30,6 +30,14 @@ type binding struct {
 	fills  []cell
 	// needsLookup is set if a change does not show which row its key has afterwards.
 	needsLookup bool
+	// hasOldKey is set if the replica identity has the whole key. Only then does each delete have
+	// the key, and each update that changes it.
+	hasOldKey bool
+}
+
+// isIdentity reports whether old rows have a value at a place. They have NULL at the others.
+func (b *binding) isIdentity(place int) bool {
+	return place >= 0 && b.described.Columns[place].Flags&1 != 0
 }
 
 // streamTurn sends the changes that arrive for a while. A busy stream gets more time than the work
@@ -120,7 +128,7 @@ func (s *syncer) applyOutput(ctx context.Context, lsn pglogrepl.LSN, data []byte
 		if data[0] == 'T' {
 			return s.applyTruncate(&m)
 		}
-		return s.applyRows(ctx, lsn, &m)
+		return s.applyRows(ctx, lsn, data[0], &m)
 	}
 	return nil
 }
@@ -162,8 +170,8 @@ func (s *syncer) bind(ctx context.Context, b *binding) (*followed, error) {
 		}
 	}
 	places, isCertain := f.facts.matchColumns(b.described.Columns, s.transaction.commit)
-	if !isCertain || b.described.ReplicaIdentity != 'f' {
-		s.sync.Outdate(f.SyncedTable, "it was written while it had other columns or another replica identity")
+	if !isCertain {
+		s.sync.Outdate(f.SyncedTable, "it was written while it had other columns")
 		return nil, nil
 	}
 	*b = binding{described: b.described, table: f.table, needsLookup: f.facts.Key.IsDeferred && f.table.Key != nil}
@@ -177,6 +185,8 @@ func (s *syncer) bind(ctx context.Context, b *binding) (*followed, error) {
 		b.places = append(b.places, place)
 		b.fills = append(b.fills, fill)
 	}
+	b.hasOldKey = f.table.Key != nil &&
+		!slices.ContainsFunc(f.table.Key, func(i int) bool { return !b.isIdentity(b.places[i]) })
 	return f, nil
 }
 
@@ -202,13 +212,16 @@ func (s *syncer) readImages(b *binding, m *message) (before, after []cell, err e
 			}
 		}
 	}
-	if after != nil {
-		fillUnchanged(after, before)
+	for i := range min(len(before), len(after)) {
+		if after[i].Kind == core.UnchangedCell && b.isIdentity(b.places[i]) {
+			after[i] = before[i]
+		}
 	}
 	return before, after, nil
 }
 
-func (s *syncer) applyRows(ctx context.Context, lsn pglogrepl.LSN, m *message) error {
+// applyRows handles a message of the kind I, U or D.
+func (s *syncer) applyRows(ctx context.Context, lsn pglogrepl.LSN, kind byte, m *message) error {
 	b := s.bindings[uint32(m.number(4))]
 	if b == nil {
 		return errMalformed
@@ -224,11 +237,14 @@ func (s *syncer) applyRows(ctx context.Context, lsn pglogrepl.LSN, m *message) e
 	t := f.table
 	needsLookup := b.needsLookup || (after != nil && t.lacksValues(after))
 	switch {
-	case t.Key == nil && (before != nil || needsLookup):
+	case kind != 'I' && !b.hasOldKey, t.Key == nil && needsLookup:
 		s.outdateKeyless(f)
 	case t.lacksKey(before) || t.lacksKey(after):
 		s.sync.Outdate(f.SyncedTable, "a change has lacked a part of the key")
 	default:
+		if kind == 'U' && before == nil { // the key is unchanged
+			before = after
+		}
 		return s.addChange(ctx, f, before, after, needsLookup, s.sourceAt(t, lsn))
 	}
 	return nil

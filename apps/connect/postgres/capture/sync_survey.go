@@ -34,6 +34,8 @@ type followed struct {
 
 	// limit is the number of rows in the next chunk.
 	limit int
+	// rowBytes estimates the size of a row that is looked up. It is 0 before the first lookup.
+	rowBytes int
 	// turnAt is the earliest time for the next attempt to read. The earliest table goes first.
 	turnAt time.Time
 	// retryAt is the time until which the table stays stopped after the server has refused its rows.

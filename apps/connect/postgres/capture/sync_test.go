@@ -32,7 +32,9 @@ func TestSyncSource(t *testing.T) {
 		"series":  testSyncSeries, "large": testSyncLargeTables, "secrets": testSyncSecrets, "gaps": testSyncGaps,
 		"dropped": testSyncDroppedTable, "refusals": testSyncRefusals, "remove": testSyncRemove,
 		"writer": testSyncOpenWriter, "switched": testSyncSwitched, "random": testSyncRandomColumns,
-		"busy": testSyncBusyKeyless,
+		"busy": testSyncBusyKeyless, "neighbors": testSyncBesidePublications, "subscriber": testSyncOfASubscriber,
+		"returned": testSyncReturnsIdentities, "together": testSyncsReturnIdentitiesTogether,
+		"owner": testSyncWithoutSuperuser, "keyed": testSyncKeyAddedWhileStopped, "unlogged": testSyncSetUnlogged,
 	} {
 		running.Go(func() error {
 			t.Run(name, func(t *testing.T) { run(newSyncRig(t, server, name)) })
