@@ -174,3 +174,16 @@ func TestDiffWithJavasIcebergDeletes(t *testing.T) {
 	expect(t, "equal, 2 rows", from.url, url, "--ignore-columns=id")
 	expect(t, "has no table other.a", from.url, url+"&namespace=other")
 }
+
+// TestDiffWithUnvalidatedNotNull has rows that the unique index does not tell apart.
+func TestDiffWithUnvalidatedNotNull(t *testing.T) {
+	postgres := inPostgres(servers.StartPostgres18(t))
+	from, to := postgres(t), postgres(t)
+	for _, d := range []*database{from, to} {
+		d.run("CREATE TABLE a (n int UNIQUE, v int)", "INSERT INTO a VALUES (1, 1), (NULL, 2), (NULL, 3)")
+	}
+	from.run("ALTER TABLE a ADD CONSTRAINT has_n NOT NULL n NOT VALID")
+	expect(t, "equal, 3 rows", from.url, to.url)
+	to.run("UPDATE a SET v = 4 WHERE v = 3")
+	expect(t, "1 missing row n=NULL v=3", from.url, to.url, "--wait=0")
+}

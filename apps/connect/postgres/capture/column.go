@@ -44,7 +44,7 @@ type column struct {
 // has them now. Only for those does pg_get_expr need the table, for whose lock it waits.
 func (d *database) readColumns(ctx context.Context, table uint32, hasGenerated bool) (all []column, err error) {
 	var c column
-	err = d.each(ctx, `SELECT attname, atttypid, atttypmod, attnotnull,
+	err = d.each(ctx, `SELECT attname, atttypid, atttypmod, `+postgres.NeverNullSQL+`,
 			coalesce(pg_get_expr(adbin, CASE WHEN attgenerated = '' THEN 0 ELSE adrelid END), ''), relreplident = 'f',
 			coalesce(array_position((p.indkey::int2[])[:p.indnkeyatts - 1], attnum), 0),
 			coalesce(array_position((i.indkey::int2[])[:i.indnkeyatts - 1], attnum), 0),

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	"github.com/troupe-broker/troupe/apps/connect/postgres"
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 )
 
@@ -71,8 +72,9 @@ type syncColumn struct {
 	Type     uint32 `json:"type,omitempty"`
 	Modifier int32  `json:"modifier"`
 	// Length is attlen, which only a rewrite changes.
-	Length int    `json:"length"`
-	Cast   string `json:"cast,omitempty"`
+	Length int `json:"length"`
+	// Cast names its type without any domain.
+	Cast string `json:"cast,omitempty"`
 	// Version is the transaction that has altered it last.
 	Version   string `json:"version"`
 	Generated string `json:"generated,omitempty"`
@@ -101,6 +103,12 @@ const innerTypesSQL = `WITH RECURSIVE within(kind) AS (SELECT a.atttypid WHERE a
 		(SELECT md5(string_agg((SELECT string_agg(f.xmin::text, ',' ORDER BY f.attnum) FROM pg_attribute f
 			WHERE f.attrelid = (SELECT typrelid FROM pg_type WHERE oid = kind)), ';' ORDER BY kind)) FROM within) AS fields`
 
+// baseTypeSQL names the type of the column a without its domains. A stored value can violate a
+// domain's constraint that is NOT VALID, and a domain over an enum has no operators.
+const baseTypeSQL = `WITH RECURSIVE bases(kind, modifier, depth) AS (SELECT a.atttypid, a.atttypmod, 0 UNION ALL
+		SELECT typbasetype, typtypmod, depth + 1 FROM bases JOIN pg_type t ON t.oid = kind WHERE typtype = 'd')
+	SELECT format_type(kind, modifier) FROM bases ORDER BY depth DESC LIMIT 1`
+
 // identityIndexSQL finds the index that serves as the replica identity of the table c.
 const identityIndexSQL = `FROM pg_index WHERE indrelid = c.oid AND indisvalid AND indimmediate
 	AND CASE c.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END`
@@ -110,7 +118,8 @@ const identifiersSQL = `SELECT json_agg(json_build_object('oid', indexrelid::int
 		'name', (SELECT relname FROM pg_class WHERE oid = indexrelid)) ORDER BY indexrelid)
 	FROM pg_index WHERE indrelid = c.oid AND indisunique AND indisvalid AND indimmediate AND indpred IS NULL
 		AND indexprs IS NULL AND NOT EXISTS (SELECT FROM pg_attribute
-			WHERE attrelid = c.oid AND attnum = ANY ((indkey::int2[])[:indnkeyatts - 1]) AND NOT attnotnull)`
+			WHERE attrelid = c.oid AND attnum = ANY ((indkey::int2[])[:indnkeyatts - 1])
+				AND NOT ` + postgres.NeverNullSQL + `)`
 
 // syncKeySQL returns the key of the table c. Chunks need operators that agree with ORDER BY.
 const syncKeySQL = `SELECT json_build_object('columns', numbers, 'primary', indisprimary, 'deferred', NOT indimmediate,
@@ -120,7 +129,7 @@ const syncKeySQL = `SELECT json_build_object('columns', numbers, 'primary', indi
 	FROM pg_index, LATERAL (SELECT (indkey::int2[])[:indnkeyatts - 1] AS numbers) k
 	WHERE indrelid = c.oid AND indisunique AND indisvalid AND indpred IS NULL
 		AND indnkeyatts = (SELECT count(*) FROM pg_attribute
-			WHERE attrelid = c.oid AND attnum = ANY (numbers) AND attnotnull AND attgenerated = '')
+			WHERE attrelid = c.oid AND attnum = ANY (numbers) AND ` + postgres.NeverNullSQL + ` AND attgenerated = '')
 		AND (SELECT bool_and(opcdefault AND pg_opclass_is_visible(oid)) FROM pg_opclass WHERE oid = ANY (indclass::oid[]))
 	ORDER BY numbers <@ (SELECT (indkey::int2[])[:indnkeyatts - 1] ` + identityIndexSQL + ` AND c.relkind = 'r') DESC,
 		indisprimary DESC, indexrelid LIMIT 1`
@@ -135,7 +144,7 @@ const catalogSQL = `SELECT json_strip_nulls(json_build_object('oid', c.oid::int8
 		'hidesRows', row_security_active(c.oid), 'isLimited', jsonb_strip_nulls(to_jsonb(m)) ?| '{prqual,prattrs}',
 		'key', (` + syncKeySQL + `),
 		'columns', (SELECT json_agg(json_build_object('name', CASE WHEN NOT attisdropped THEN attname END,
-				'type', atttypid::int8, 'modifier', atttypmod, 'length', attlen, 'cast', format_type(atttypid, atttypmod),
+				'type', atttypid::int8, 'modifier', atttypmod, 'length', attlen, 'cast', (` + baseTypeSQL + `),
 				'version', a.xmin::text, 'generated', attgenerated, 'dropped', attisdropped,
 				'missing', CASE WHEN atthasmissing AND NOT attisdropped THEN attmissingval::text END,
 				'labels', labels, 'fields', fields) ORDER BY attnum)

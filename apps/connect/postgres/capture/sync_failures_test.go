@@ -237,3 +237,20 @@ func TestSyncAfterLostLog(t *testing.T) {
 	r.awaitEqual()
 	r.expectReadings("t", 3)
 }
+
+// TestSyncWithUnvalidatedConstraints has rows that violate the constraints of their unique columns.
+func TestSyncWithUnvalidatedConstraints(t *testing.T) {
+	t.Parallel()
+	r := newSyncRig(t, servers.StartPostgres18(t, "autovacuum=off"), "unvalidated")
+	r.exec(`CREATE TABLE t (n int UNIQUE); INSERT INTO t SELECT generate_series(1, 1000) UNION ALL VALUES (NULL::int), (NULL);
+		ALTER TABLE t ADD CONSTRAINT has_n NOT NULL n NOT VALID`,
+		`CREATE DOMAIN d AS int; CREATE TYPE e AS ENUM ('x'); CREATE DOMAIN de AS e;
+		CREATE TABLE u (id d, kind de, a text, PRIMARY KEY (id, kind)); INSERT INTO u SELECT generate_series(1, 300), 'x';
+		ALTER TABLE u ALTER a SET STORAGE EXTERNAL, ADD n int; UPDATE u SET a = repeat('a', 4000) WHERE id = 1;
+		ALTER DOMAIN d ADD CHECK (VALUE > 1000) NOT VALID`)
+	r.start()
+	r.awaitEqual()
+	r.exec("UPDATE u SET n = 1 WHERE id = 1")
+	r.awaitEqual()
+	r.expectReadings("u", 1)
+}

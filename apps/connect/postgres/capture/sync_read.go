@@ -185,10 +185,11 @@ func (f *followed) selectFields() string {
 	return "SELECT " + strings.Join(results, ", ") + " FROM " + f.entry.from()
 }
 
+// keyList returns the columns of the key, each cast to its base type.
 func (t *table) keyList() string {
 	var names []string
 	for _, i := range t.Key {
-		names = append(names, quote(t.columns[i].Name))
+		names = append(names, quote(t.columns[i].Name)+t.columns[i].cast)
 	}
 	return strings.Join(names, ", ")
 }

@@ -30,7 +30,7 @@ func (db *database) Tables(ctx context.Context, schemaPattern string) (all []pol
 
 // columnsInfoSQL has a row for each column of a result, given its table, number and type. A primary
 // key does not cover the rows of tables that inherit from its table.
-const columnsInfoSQL = `SELECT attnotnull OR (SELECT typnotnull FROM pg_type WHERE oid = atttypid),
+const columnsInfoSQL = `SELECT ` + postgres.NeverNullSQL + ` OR (SELECT typnotnull FROM pg_type WHERE oid = atttypid),
 	attidentity <> '' OR EXISTS (SELECT FROM pg_attrdef WHERE adrelid = rel AND adnum = num AND pg_get_expr(adbin, rel) LIKE '%nextval(%'),
 	EXISTS (SELECT FROM pg_constraint JOIN pg_class c ON c.oid = conrelid
 		WHERE conrelid = rel AND contype = 'p' AND num = ANY (conkey) AND (relkind = 'p' OR NOT relhassubclass)),

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/troupe-broker/troupe/apps/connect/postgres"
 	"github.com/troupe-broker/troupe/apps/connect/tablediff/stored"
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 )
@@ -39,7 +40,8 @@ const keySQL = `SELECT to_regclass($1) IS NOT NULL, (
 		JOIN pg_attribute ON attrelid = indrelid AND attnum = num
 	WHERE indrelid = to_regclass($1) AND indisunique AND indisvalid AND indpred IS NULL AND indexprs IS NULL
 		AND place <= indnkeyatts
-	GROUP BY indexrelid, indisprimary HAVING bool_and(attnotnull) ORDER BY indisprimary DESC, indexrelid LIMIT 1)`
+	GROUP BY indexrelid, indisprimary HAVING bool_and(` + postgres.NeverNullSQL + `)
+	ORDER BY indisprimary DESC, indexrelid LIMIT 1)`
 
 var kinds = map[string]stored.Kind{
 	"bpchar": stored.Padded, "uuid": stored.UUID, "bool": stored.Boolean, "int2": stored.Integer,
