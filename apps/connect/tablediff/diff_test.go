@@ -24,6 +24,7 @@ func TestDiff(t *testing.T) {
 	}
 	t.Run("rights", func(t *testing.T) { testRights(t, postgres(t), mysql(t)) })
 	t.Run("partitions", func(t *testing.T) { testPartitions(t, postgres(t), postgres(t)) })
+	t.Run("inheritance", func(t *testing.T) { testInheritance(t, postgres(t), postgres(t)) })
 	t.Run("manual", func(t *testing.T) { testManual(t, postgres(t), mysql(t)) })
 }
 
@@ -151,11 +152,22 @@ func testPartitions(t *testing.T, from, to *database) {
 	from.run(`CREATE TABLE a (id uuid PRIMARY KEY, n int, g int GENERATED ALWAYS AS (n) STORED) PARTITION BY LIST (id);
 		CREATE TABLE a1 PARTITION OF a DEFAULT; INSERT INTO a VALUES (md5('')::uuid, 1);
 		CREATE TABLE b (id int); CREATE TABLE c () INHERITS (b); INSERT INTO c VALUES (1)`)
-	to.run("CREATE TABLE a AS SELECT md5('')::uuid id, 1.0 n; CREATE TABLE b (id int); CREATE VIEW c AS SELECT 1 id")
-	expect(t, `public.a: equal, 1 row generated columns that are not copied: g public.b: equal, 0 rows
+	to.run("CREATE TABLE a AS SELECT md5('')::uuid id, 1.0 n; CREATE TABLE b AS SELECT 1 id; CREATE VIEW c AS TABLE b")
+	expect(t, `public.a: equal, 1 row generated columns that are not copied: g public.b: equal, 1 row
 		public.c: equal, 1 row 3 tables: 3 equal`, from.url, to.url)
 	to.run("UPDATE a SET n = 2")
 	expect(t, "n: 1 in the source, 2 in the target", from.url, to.url, "--wait=100ms")
+}
+
+// testInheritance has a key that the parent and its heir both use.
+func testInheritance(t *testing.T, from, to *database) {
+	for _, d := range []*database{from, to} {
+		d.run("CREATE TABLE a (id int PRIMARY KEY, v int)", "INSERT INTO a VALUES (1, 1)")
+	}
+	from.run("CREATE TABLE heir (more int) INHERITS (a)", "INSERT INTO heir VALUES (1, 2, 3)")
+	expect(t, "differs, 2 rows in the source and 1 in the target", from.url, to.url, "--tables=a", "--wait=0")
+	to.run("ALTER TABLE a DROP CONSTRAINT a_pkey", "INSERT INTO a VALUES (1, 2)")
+	expect(t, "equal, 2 rows", from.url, to.url, "--tables=a")
 }
 
 func TestDiffWithJavasIcebergDeletes(t *testing.T) {

@@ -1,7 +1,13 @@
 package tablestatus
 
-// The details in which a sync's source reports how the sync could harm the database.
+// The details in which a sync's source reports how it could harm the database, or what copies lack.
 const (
 	UnlimitedWAL          = "unlimited WAL"
 	UnprotectedMigrations = "unprotected migrations"
+	InheritedRows         = "inherited rows"
 )
+
+// IsRisk reports whether a detail is one of those. They do not pass by themselves.
+func IsRisk(detail string) bool {
+	return detail == UnlimitedWAL || detail == UnprotectedMigrations || detail == InheritedRows
+}

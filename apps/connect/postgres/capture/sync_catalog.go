@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/postgres"
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 )
@@ -33,6 +34,8 @@ type catalogTable struct {
 	IsLogged, IsOwned, IsReadable, HidesRows bool
 	// IsLimited is set if the publication has a row filter or a column list for it.
 	IsLimited bool
+	// HasHeirs is set if tables other than partitions inherit from it.
+	HasHeirs bool
 
 	// text has all of the above, for comparisons.
 	text       string
@@ -142,6 +145,7 @@ const catalogSQL = `SELECT json_strip_nulls(json_build_object('oid', c.oid::int8
 		'isLogged', relpersistence = 'p', 'isOwned', pg_has_role(relowner, 'USAGE'),
 		'isReadable', has_table_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'),
 		'hidesRows', row_security_active(c.oid), 'isLimited', jsonb_strip_nulls(to_jsonb(m)) ?| '{prqual,prattrs}',
+		'hasHeirs', relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid),
 		'key', (` + syncKeySQL + `),
 		'columns', (SELECT json_agg(json_build_object('name', CASE WHEN NOT attisdropped THEN attname END,
 				'type', atttypid::int8, 'modifier', atttypmod, 'length', attlen, 'cast', (` + baseTypeSQL + `),
@@ -254,6 +258,18 @@ func (t *catalogTable) fill(name string) (_ cell, isUniform bool) {
 
 func columnNamed(columns []syncColumn, name string) int {
 	return slices.IndexFunc(columns, func(c syncColumn) bool { return c.Name == name })
+}
+
+// describeInherited names the tables whose readers see rows that their copies lack, or returns "".
+func describeInherited(chosen []*catalogTable) string {
+	var parents []string
+	for _, t := range chosen {
+		if t.HasHeirs {
+			parents = append(parents, t.String())
+		}
+	}
+	return core.Abridge(parents, ": the copy lacks the rows of the tables that inherit from it, "+
+		"so sync those too, and query their copies with UNION ALL")
 }
 
 // chooseSynced returns the tables that the lists allow. A partition counts as a table only if

@@ -4,6 +4,7 @@ package capture
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
@@ -253,4 +254,15 @@ func TestSyncWithUnvalidatedConstraints(t *testing.T) {
 	r.exec("UPDATE u SET n = 1 WHERE id = 1")
 	r.awaitEqual()
 	r.expectReadings("u", 1)
+}
+
+func testSyncNamesInheritedRows(r *syncRig) {
+	r.exec(partedTable, "CREATE TABLE u (id int PRIMARY KEY); CREATE TABLE heir () INHERITS (u); INSERT INTO heir VALUES (1)")
+	r.start()
+	r.awaitRows("u", "TABLE ONLY u")
+	r.awaitRows("heir", "TABLE heir")
+	parents, _, _ := strings.Cut(fmt.Sprint(r.detail(tablestatus.InheritedRows)), ": the copy lacks")
+	r.equal(parents, "public.u")
+	r.exec("ALTER TABLE heir NO INHERIT u")
+	r.awaitText("", func() string { return fmt.Sprint(r.detail(tablestatus.InheritedRows)) })
 }

@@ -102,6 +102,7 @@ func (s *syncer) watchCatalog(ctx context.Context, revision string) error {
 				s.needsSurvey.Store(true)
 			}
 			known, readAt = all, time.Now()
+			s.task.Report(tablestatus.InheritedRows, describeInherited(d.chooseSynced(all)))
 		}
 		hasAltered, err := p.publishChosen(ctx, known)
 		if err != nil {

@@ -35,6 +35,7 @@ func TestSyncSource(t *testing.T) {
 		"busy": testSyncBusyKeyless, "neighbors": testSyncBesidePublications, "subscriber": testSyncOfASubscriber,
 		"returned": testSyncReturnsIdentities, "together": testSyncsReturnIdentitiesTogether,
 		"owner": testSyncWithoutSuperuser, "keyed": testSyncKeyAddedWhileStopped, "unlogged": testSyncSetUnlogged,
+		"heirs": testSyncNamesInheritedRows,
 	} {
 		running.Go(func() error {
 			t.Run(name, func(t *testing.T) { run(newSyncRig(t, server, name)) })

@@ -33,13 +33,15 @@ const columnsSQL = `WITH RECURSIVE types(num, id, depth, arrays) AS (
 	FROM types JOIN pg_type t ON t.oid = id JOIN pg_attribute ON attrelid = to_regclass($1) AND attnum = num
 	ORDER BY num, depth DESC`
 
-// keySQL finds the primary key, or else a unique index whose columns are never null.
+// keySQL finds the primary key, or else a unique index whose columns are never null. Neither
+// covers the rows of tables that inherit from the table.
 const keySQL = `SELECT to_regclass($1) IS NOT NULL, (
 	SELECT array_agg(attname::text ORDER BY place)
 	FROM pg_index CROSS JOIN unnest(indkey::int2[]) WITH ORDINALITY k(num, place)
 		JOIN pg_attribute ON attrelid = indrelid AND attnum = num
 	WHERE indrelid = to_regclass($1) AND indisunique AND indisvalid AND indpred IS NULL AND indexprs IS NULL
-		AND place <= indnkeyatts
+		AND place <= indnkeyatts AND NOT EXISTS (SELECT FROM pg_inherits JOIN pg_class c ON c.oid = inhparent
+			WHERE inhparent = indrelid AND relkind = 'r')
 	GROUP BY indexrelid, indisprimary HAVING bool_and(` + postgres.NeverNullSQL + `)
 	ORDER BY indisprimary DESC, indexrelid LIMIT 1)`
 

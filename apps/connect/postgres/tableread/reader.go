@@ -51,9 +51,8 @@ func (r *Reader) Close() {
 	}
 }
 
-// storage describes the files of a table or of its partitions.
+// storage describes the files of a table, and of the partitions and tables that inherit from it.
 type storage struct {
-	isPartitioned bool
 	// pages is the length of the longest file, or 0 if the server cannot read ranges of pages.
 	pages int64
 	// files changes with each rewrite and truncation.
@@ -61,13 +60,14 @@ type storage struct {
 }
 
 func (r *Reader) storageOf(ctx context.Context, name stored.Name) (s storage, err error) {
-	err = r.each(ctx, `SELECT bool_or(relkind = 'p'), coalesce(string_agg(relfilenode::text, ',' ORDER BY c.oid), ''),
+	err = r.each(ctx, `SELECT coalesce(string_agg(relfilenode::text, ',' ORDER BY c.oid), ''),
 			CASE WHEN current_setting('server_version_num')::int >= 140000
 				AND bool_and(relkind = 'p' OR amname IS NOT DISTINCT FROM 'heap')
 			THEN coalesce(max(pg_relation_size(c.oid)), 0) / current_setting('block_size')::int ELSE 0 END
 		FROM pg_class c LEFT JOIN pg_am a ON a.oid = relam
-		WHERE c.oid = ANY (array(SELECT relid::oid FROM pg_partition_tree($1::text::regclass)) || $1::regclass::oid)`,
-		[]any{quote(name)}, []any{&s.isPartitioned, &s.files, &s.pages}, func() {})
+		WHERE c.oid = ANY (array(WITH RECURSIVE down(below) AS (SELECT $1::text::regclass::oid
+			UNION SELECT inhrelid FROM down JOIN pg_inherits ON inhparent = below) TABLE down))`,
+		[]any{quote(name)}, []any{&s.files, &s.pages}, func() {})
 	return s, err
 }
 
@@ -93,11 +93,7 @@ func (r *Reader) scan(ctx context.Context, s stored.Scan) error {
 		c := s.Table.Columns[i]
 		list = append(list, pgx.Identifier{c.Name}.Sanitize()+casts[c.Declared])
 	}
-	from := " FROM ONLY "
-	if before.isPartitioned {
-		from = " FROM "
-	}
-	query := "SELECT " + strings.Join(list, ", ") + from + quote(s.Table.Name)
+	query := "SELECT " + strings.Join(list, ", ") + " FROM " + quote(s.Table.Name)
 	if s.Search != nil {
 		c := s.Table.Columns[s.Search.Column]
 		query += " WHERE " + pgx.Identifier{c.Name}.Sanitize() + " = ANY ($1::" + searchTypes[c.Declared] + "[])"
