@@ -106,7 +106,8 @@ func TestSyncCommand(t *testing.T) {
 	server := servers.StartPostgres(t)
 	for name, test := range map[string]func(*syncUser){"refusals": testSyncRefusals, "folder": testSyncInAFolder,
 		"brokers": testSyncOnACluster, "workers": testSyncOnWorkers, "lake": testSyncIntoALake,
-		"mysql": testSyncOfMySQL, "large": testSyncOfLargeRows, "origin": testSyncFromAnotherSource} {
+		"mysql": testSyncOfMySQL, "large": testSyncOfLargeRows, "origin": testSyncFromAnotherSource,
+		"spellings": testSyncOfNamesThatDifferInCase} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(newSyncUser(t, server, name))
@@ -300,4 +301,23 @@ func testSyncOfMySQL(u *syncUser) {
 	if rows := target.Rows("SELECT id FROM orders"); !slices.Equal(rows, []string{"7"}) {
 		u.Errorf("the copy has %q", rows)
 	}
+}
+
+// testSyncOfNamesThatDifferInCase has a target in which both names stand for one table.
+func testSyncOfNamesThatDifferInCase(u *syncUser) {
+	server := servers.StartMariaDB(u.T, "--lower-case-table-names=1")
+	target := server.CreateDatabase(u.T, "reports")
+	u.target = "mysql://root@" + server.Address() + "/reports"
+	expectCopy := func(table, want string) {
+		u.Helper()
+		if got := strings.Join(target.Rows("SELECT id FROM "+table+" ORDER BY id"), " "); got != want {
+			u.Errorf("the copy %s has %q instead of %q", table, got, want)
+		}
+	}
+	u.inSource(`CREATE TABLE "Pair" (id int PRIMARY KEY); CREATE TABLE pair (id int PRIMARY KEY)`)
+	u.expect(1, `public.[Pp]air is stopped: its copy.*belongs to`, u.sync("--until-idle", "1s")...)
+	u.inSource(`DROP TABLE "Pair", pair; CREATE TABLE "Orders" (id int PRIMARY KEY); INSERT INTO "Orders" VALUES (7);
+		INSERT INTO orders VALUES (2)`)
+	u.expect(1, `public.Orders is stopped: its copy belongs to`, u.sync("--until-idle", "1s")...)
+	expectCopy("orders", "1 2")
 }

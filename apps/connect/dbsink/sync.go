@@ -29,6 +29,8 @@ type Copies interface {
 	QuoteColumn(name string) string
 	// Schema returns the schema of unqualified names.
 	Schema() string
+	// IgnoresCase reports whether names that differ only in case stand for the same table.
+	IgnoresCase(ctx context.Context) (bool, error)
 	Classify(err error) Failure
 	// IsBadValue reports whether a column's type has refused a value.
 	IsBadValue(err error) bool
@@ -82,6 +84,8 @@ type syncTarget struct {
 	options *Options
 	db      Database
 	sql     Copies
+	// ignoresCase is the result of [Copies.IgnoresCase].
+	ignoresCase bool
 	// row is reused for each record.
 	row Row
 }
@@ -97,7 +101,11 @@ func (all Dialects) OpenTarget(ctx context.Context, t *connect.Task) (tablesync.
 		return nil, err
 	}
 	s := &syncTarget{task: t, options: o, db: db, sql: db.Copies()}
-	if err := s.check(ctx); err != nil {
+	err = s.check(ctx)
+	if err == nil {
+		s.ignoresCase, err = s.sql.IgnoresCase(ctx)
+	}
+	if err != nil {
 		db.Close()
 		return nil, err
 	}

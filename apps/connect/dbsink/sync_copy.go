@@ -78,6 +78,10 @@ func (c *syncCopy) describeCurrent(ctx context.Context) (t *Table, err error) {
 }
 
 func (c *syncCopy) open(ctx context.Context) (none tablesync.State, err error) {
+	c.id, err = c.resolveID(ctx)
+	if err != nil {
+		return none, err
+	}
 	c.stored, err = c.target.loadState(ctx, c.id)
 	if err != nil {
 		return none, err
@@ -118,6 +122,14 @@ func (c *syncCopy) Begin(ctx context.Context, state tablesync.State) error {
 	if c.stored.version == 0 {
 		if err := s.createStateTable(ctx); err != nil {
 			return err
+		}
+		id, err := c.resolveID(ctx) // another table may have begun since this one was opened
+		if err != nil {
+			return err
+		}
+		if id != c.id {
+			return tablesync.Refuse("its copy %s belongs to a table whose name differs only in case: "+
+				"leave one of them out", c.name)
 		}
 	}
 	if err := c.fence(ctx); err != nil {

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -39,6 +41,32 @@ func (s *syncTarget) loadState(ctx context.Context, id string) (state syncState,
 	}
 	state.version, err = strconv.ParseInt(rows[0][0], 10, 64)
 	return state, err
+}
+
+// resolveID returns the ID under which the target has the state of this copy. If the target ignores
+// case, another spelling may have stored it. Two tables then find the same state, whose topic shows
+// to which of them the copy belongs.
+func (c *syncCopy) resolveID(ctx context.Context) (string, error) {
+	s := c.target
+	if !s.ignoresCase {
+		return c.id, nil
+	}
+	table := s.sql.Quote(s.stateTable())
+	rows, err := s.sql.Query(ctx, fmt.Sprintf("SELECT id, name FROM %s WHERE lower(name) = lower(%s) ORDER BY name",
+		table, s.sql.Literal(c.name.String())))
+	if err != nil && s.sql.Classify(err) != Missing {
+		return "", err
+	}
+	// The collation may ignore more than case.
+	rows = slices.DeleteFunc(rows, func(row []string) bool { return !strings.EqualFold(row[1], c.name.String()) })
+	switch len(rows) {
+	case 0:
+		return c.id, nil
+	case 1:
+		return rows[0][0], nil
+	}
+	return "", tablesync.Refuse("%s and %s have shared a copy, since the target ignores case: "+
+		"leave one of them out, and delete the rows with both names from %s", rows[0][1], rows[1][1], table)
 }
 
 func (s *syncTarget) createStateTable(ctx context.Context) error {

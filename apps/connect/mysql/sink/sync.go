@@ -52,6 +52,11 @@ func (copies) QuoteColumn(name string) string { return mysql.Quote(name) }
 
 func (c copies) Schema() string { return c.db.name }
 
+func (c copies) IgnoresCase(ctx context.Context) (bool, error) {
+	row, err := c.db.queryRow(ctx, "SELECT @@lower_case_table_names")
+	return row.Int(0) != 0, err
+}
+
 // CheckRights renames a table that does not exist. The server checks the rights first.
 func (c copies) CheckRights(ctx context.Context) error {
 	err := c.db.run(ctx, fmt.Sprintf("RENAME TABLE %snone TO %[1]snever", tablesync.OwnPrefix))

@@ -29,6 +29,8 @@ func (c copies) Begin(ctx context.Context, lockSeconds int) error {
 	return err
 }
 
+func (copies) IgnoresCase(context.Context) (bool, error) { return false, nil }
+
 func (c copies) Exec(ctx context.Context, sql string) (int64, error) {
 	results, err := c.db.conn.Exec(ctx, sql).ReadAll()
 	if err != nil {
