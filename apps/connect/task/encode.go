@@ -89,6 +89,9 @@ func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, er
 		if failure != nil && ctx.Err() == nil {
 			b.skipped++
 			err = e.tolerate(describeSourceRecord(r, e.plan.MayHideKey(failure)), failure)
+			if err != nil {
+				e.failedTopic = r.Topic
+			}
 		} else if failure != nil {
 			err = ctx.Err()
 		}

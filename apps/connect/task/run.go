@@ -22,6 +22,10 @@ import (
 // recoveryTime is how long a task that has failed must run without a commit to count as recovered.
 const recoveryTime = 3 * time.Second
 
+// passingTime replaces recoveryTime after a source has failed at a record. Reading up to that
+// record can take a while, and it may be gone by now.
+const passingTime = time.Minute
+
 // run is a task from one producer epoch to its end.
 type run struct {
 	*runner
@@ -43,6 +47,10 @@ type run struct {
 	ordersUnasked bool
 	// isOrdered is set if each topic of a sink falls to one task, which merges its partitions.
 	isOrdered bool
+
+	// awaitedTopic is the failedTopic of the run before. Only an event of it shows that a source has
+	// passed its failure, since heartbeats and markers are committed in every attempt.
+	awaitedTopic string
 
 	mu sync.Mutex
 	// hasWorked is set after a commit or recoveryTime, and isOver when the run has ended.
@@ -91,7 +99,13 @@ func (u *run) opened() {
 	if u.report.snapshot().State != state.Failed {
 		u.report.setState(state.Running)
 	}
-	time.AfterFunc(recoveryTime, u.worked)
+	u.awaitedTopic = u.failedTopic
+	u.failedTopic = ""
+	if u.awaitedTopic == "" {
+		time.AfterFunc(recoveryTime, u.worked)
+	} else {
+		time.AfterFunc(passingTime, u.worked)
+	}
 }
 
 func (u *run) worked() {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -147,7 +148,7 @@ func (s *sourceRun) commitAll() error {
 // commit writes a batch and those that follow it soon in one transaction, and returns them.
 func (s *sourceRun) commit(first *encoded) (batches []*encoded, err error) {
 	batches = []*encoded{first}
-	records := 0
+	isProgress := false
 	err = s.producer.Transact(s.work, state.GroupOffsets{}, func(w *txn.Writer) {
 		end := time.NewTimer(transactionTime)
 		defer end.Stop()
@@ -158,7 +159,7 @@ func (s *sourceRun) commit(first *encoded) (batches []*encoded, err error) {
 				batches = append(batches, b)
 			}
 			bytes += b.bytes
-			records += len(b.records)
+			isProgress = isProgress || slices.ContainsFunc(b.records, s.showsProgress)
 			isAwaited = isAwaited || b.isAwaited
 			for i := range b.records {
 				w.Produce(&b.records[i])
@@ -173,10 +174,15 @@ func (s *sourceRun) commit(first *encoded) (batches []*encoded, err error) {
 	}, func(ctx context.Context) ([]*kgo.Record, error) {
 		return s.receipts.recordsFor(ctx, newestFirst(batches))
 	})
-	if err == nil && records > 0 {
+	if err == nil && isProgress {
 		s.worked()
 	}
 	return batches, err
+}
+
+// showsProgress reports whether the commit of a record shows that the task works again.
+func (s *sourceRun) showsProgress(r kgo.Record) bool {
+	return s.awaitedTopic == "" || (r.Topic == s.awaitedTopic && r.Value != nil)
 }
 
 // next returns a further batch for the transaction, or nil.

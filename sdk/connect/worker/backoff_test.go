@@ -6,12 +6,14 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
+	"github.com/troupe-broker/troupe/sdk/connect/worker"
 )
 
 // refusedSink holds its records back for one flush, and fails at the next.
@@ -54,4 +56,41 @@ func TestPausesGrowWhileASinkOnlyHoldsRecords(t *testing.T) {
 	c.Put("out", "connector.class=Refused", "topics=t", "key.converter=StringConverter", "value.converter=StringConverter")
 	c.AwaitError("out", "refused")
 	c.Await("a pause of a second", isLong.Load)
+}
+
+// fed is a source of the records that a test hands to it.
+type fed chan connect.Record
+
+func (f fed) Poll(ctx context.Context) (connect.Batch, error) {
+	select {
+	case r := <-f:
+		return connect.Batch{Records: []connect.Record{r}}, nil
+	case <-ctx.Done():
+		return connect.Batch{}, ctx.Err()
+	}
+}
+
+func (fed) Close() error { return nil }
+
+func TestASourceStaysFailedUntilItPassesItsBadRecord(t *testing.T) {
+	t.Parallel()
+	source := make(fed, 2)
+	c := connecttest.Start(t, &connect.Connector{Class: "Fed",
+		OpenSource: func(context.Context, *connect.SourceTask) (connect.Source, error) { return source, nil }})
+	c.Broker.CreateTopic("t", 1, "max.message.bytes=1000")
+	c.Put("in", "connector.class=Fed", "key.converter=StringConverter", "value.converter=StringConverter")
+	source <- connect.Record{Topic: "t", Value: connect.String(strings.Repeat("x", 5<<20))}
+	c.AwaitError("in", `a record for "t"`)
+
+	source <- connect.Record{Topic: "heartbeats", Value: connect.String("beat")}
+	source <- connect.Record{Topic: "t", Key: connect.String("marker")}
+	c.Await("both commits", func() bool { return c.Status("in").Tasks[0].Records == 2 })
+	if state := c.Status("in").Tasks[0].State; state != worker.Failed {
+		t.Errorf("the task is %s before it has passed its failure", state)
+	}
+	source <- connect.Record{Topic: "t", Value: connect.String("short")}
+	c.Await("the commit", func() bool { return c.Status("in").Tasks[0].Records == 3 })
+	if state := c.Status("in").Tasks[0].State; state != worker.Running {
+		t.Errorf("the task is %s after it has passed its failure", state)
+	}
 }
