@@ -243,10 +243,12 @@ func TestSyncAfterLostLog(t *testing.T) {
 func TestSyncWithUnvalidatedConstraints(t *testing.T) {
 	t.Parallel()
 	r := newSyncRig(t, servers.StartPostgres18(t, "autovacuum=off"), "unvalidated")
-	r.exec(`CREATE TABLE t (n int UNIQUE); INSERT INTO t SELECT generate_series(1, 1000) UNION ALL VALUES (NULL::int), (NULL);
+	r.exec(`CREATE TABLE t (n int UNIQUE);
+		INSERT INTO t SELECT generate_series(1, 1000) UNION ALL VALUES (NULL::int), (NULL);
 		ALTER TABLE t ADD CONSTRAINT has_n NOT NULL n NOT VALID`,
 		`CREATE DOMAIN d AS int; CREATE TYPE e AS ENUM ('x'); CREATE DOMAIN de AS e;
-		CREATE TABLE u (id d, kind de, a text, PRIMARY KEY (id, kind)); INSERT INTO u SELECT generate_series(1, 300), 'x';
+		CREATE TABLE u (id d, kind de, a text, PRIMARY KEY (id, kind));
+		INSERT INTO u SELECT generate_series(1, 300), 'x';
 		ALTER TABLE u ALTER a SET STORAGE EXTERNAL, ADD n int; UPDATE u SET a = repeat('a', 4000) WHERE id = 1;
 		ALTER DOMAIN d ADD CHECK (VALUE > 1000) NOT VALID`)
 	r.start()
@@ -257,7 +259,8 @@ func TestSyncWithUnvalidatedConstraints(t *testing.T) {
 }
 
 func testSyncNamesInheritedRows(r *syncRig) {
-	r.exec(partedTable, "CREATE TABLE u (id int PRIMARY KEY); CREATE TABLE heir () INHERITS (u); INSERT INTO heir VALUES (1)")
+	r.exec(partedTable, "CREATE TABLE u (id int PRIMARY KEY); CREATE TABLE heir () INHERITS (u)",
+		"INSERT INTO heir VALUES (1)")
 	r.start()
 	r.awaitRows("u", "TABLE ONLY u")
 	r.awaitRows("heir", "TABLE heir")

@@ -22,8 +22,9 @@ const (
 	keylessTable  = "CREATE TABLE t (a int NOT NULL, b int NOT NULL); INSERT INTO t VALUES (1, 1), (1, 2);"
 	swapColumns   = "ALTER TABLE t RENAME a TO c; ALTER TABLE t RENAME b TO a; ALTER TABLE t RENAME c TO b;"
 	toastedColumn = "ALTER TABLE t ADD c text, ALTER c SET STORAGE EXTERNAL; UPDATE t SET c = repeat(a, 4000);"
-	indexIdentity = "ALTER TABLE t ALTER a SET NOT NULL, ADD UNIQUE (a); ALTER TABLE t REPLICA IDENTITY USING INDEX t_a_key;"
-	newPartition  = "CREATE TABLE n PARTITION OF t FOR VALUES FROM (20) TO (30);"
+	indexIdentity = "ALTER TABLE t ALTER a SET NOT NULL, ADD UNIQUE (a);" +
+		"ALTER TABLE t REPLICA IDENTITY USING INDEX t_a_key;"
+	newPartition = "CREATE TABLE n PARTITION OF t FOR VALUES FROM (20) TO (30);"
 )
 
 // harmlessMigrations returns pairs of a table and its transactions, with " / " between those.

@@ -61,6 +61,9 @@ type publisher struct {
 	*database
 	// failures has the tables whose last attempt has failed.
 	failures map[uint32]publishFailure
+	// triggerObstacle is why the event trigger is missing, or empty. It ends further attempts, each
+	// of which would leave an error in the server's log.
+	triggerObstacle string
 }
 
 type publishFailure struct {
@@ -77,10 +80,7 @@ func (s *syncer) watchCatalog(ctx context.Context, revision string) error {
 		return err
 	}
 	defer d.close()
-	p := publisher{d, map[uint32]publishFailure{}}
-	if err := s.reportRisks(ctx, d); err != nil {
-		return err
-	}
+	p := publisher{database: d, failures: map[uint32]publishFailure{}}
 	var known []*catalogTable
 	var readAt time.Time
 	for pause, version := time.Duration(0), ""; delay.For(ctx, pause); {
@@ -102,7 +102,9 @@ func (s *syncer) watchCatalog(ctx context.Context, revision string) error {
 				s.needsSurvey.Store(true)
 			}
 			known, readAt = all, time.Now()
-			s.task.Report(tablestatus.InheritedRows, describeInherited(d.chooseSynced(all)))
+			if err := p.reportRisks(ctx, s.task.Report, all); err != nil {
+				return err
+			}
 		}
 		hasAltered, err := p.publishChosen(ctx, known)
 		if err != nil {
@@ -116,15 +118,19 @@ func (s *syncer) watchCatalog(ctx context.Context, revision string) error {
 	return context.Cause(ctx)
 }
 
-// reportRisks installs the event trigger, and reports how the sync can still harm the source.
-func (s *syncer) reportRisks(ctx context.Context, d *database) error {
-	obstacle, err := d.installTrigger(ctx)
-	if err != nil {
-		return err
+// reportRisks keeps the event trigger installed. It reports how the sync can still harm the source,
+// and what the copies lack.
+func (p *publisher) reportRisks(ctx context.Context, report func(name, value string), all []*catalogTable) (err error) {
+	if p.triggerObstacle == "" {
+		p.triggerObstacle, err = p.installTrigger(ctx)
+		if err != nil {
+			return err
+		}
 	}
-	unlimited, err := d.describeUnlimitedWAL(ctx)
-	s.task.Report(tablestatus.UnprotectedMigrations, describeUnprotected(obstacle))
-	s.task.Report(tablestatus.UnlimitedWAL, unlimited)
+	unlimited, err := p.describeUnlimitedWAL(ctx)
+	report(tablestatus.UnprotectedMigrations, describeUnprotected(p.triggerObstacle))
+	report(tablestatus.UnlimitedWAL, unlimited)
+	report(tablestatus.InheritedRows, describeInherited(p.chooseSynced(all)))
 	return err
 }
 

@@ -156,17 +156,21 @@ func testSyncKeyAddedWhileStopped(r *syncRig) {
 		"CREATE PUBLICATION theirs FOR TABLE t (b); UPDATE t SET a = 2")
 	r.equal(r.identities(), "df")
 	r.exec("SET LOCAL ROLE migrator; ALTER TABLE t REPLICA IDENTITY DEFAULT, DROP a")
-	r.exec("DROP PUBLICATION theirs", "SET LOCAL ROLE migrator; ALTER TABLE t DROP CONSTRAINT t_pkey; UPDATE t SET b = 0")
+	r.exec("DROP PUBLICATION theirs",
+		"SET LOCAL ROLE migrator; ALTER TABLE t DROP CONSTRAINT t_pkey; UPDATE t SET b = 0")
 	r.start()
 	r.awaitEqual()
 }
 
+// testSyncSetUnlogged also drops the triggers first, as a tool may that cleans a database.
 func testSyncSetUnlogged(r *syncRig) {
 	r.exec(plainTable, `CREATE SCHEMA s; CREATE TABLE s.t (n int); CREATE TABLE "U u" (n int)`)
 	r.start()
 	r.awaitRows("t", "TABLE t")
 	r.awaitRows("s.t", "TABLE s.t")
 	r.awaitValue("SELECT count(*) FROM pg_publication_rel", "3")
+	r.exec("DROP SCHEMA " + r.value("SELECT min(evtname::text) FROM pg_event_trigger") + " CASCADE")
+	r.awaitValue("SELECT count(*) FROM pg_event_trigger", "2")
 	r.stop()
 	r.exec("alter table if exists only PUBLIC.T\nset unlogged; UPDATE t SET a = 'n'", `ALTER TABLE "U u" SET UNLOGGED`,
 		`DROP TABLE "U u"; ALTER TABLE t SET LOGGED`)
@@ -186,6 +190,9 @@ func testSyncWithoutSuperuser(r *syncRig) {
 		"ALTER TABLE u DROP CONSTRAINT u_pkey")
 	r.awaitText("ff", r.identities)
 	r.exec("INSERT INTO u TABLE t; DELETE FROM u WHERE a = 'a1'")
+	r.awaitEqual()
+	r.exec("ALTER PUBLICATION " + r.value("SELECT pubname FROM pg_publication WHERE pubinsert") + " DROP TABLE t; " +
+		"ALTER TABLE t SET UNLOGGED; DELETE FROM t WHERE a = 'a2'; ALTER TABLE t SET LOGGED")
 	r.awaitEqual()
 	r.stop()
 	r.must(remove(r.Context(), r.task()))
@@ -258,7 +265,8 @@ func TestSyncOfPostgres18(t *testing.T) {
 	r.exec("UPDATE t SET id = 7 WHERE id = 11; INSERT INTO t VALUES (8)")
 	r.awaitEqual()
 	r.expectReadings("t", 2)
-	r.exec("ALTER TABLE t ALTER c SET EXPRESSION AS (id * 3)", "ALTER TABLE t ADD d varchar(3) GENERATED ALWAYS AS ('x  ')")
+	r.exec("ALTER TABLE t ALTER c SET EXPRESSION AS (id * 3)",
+		"ALTER TABLE t ADD d varchar(3) GENERATED ALWAYS AS ('x  ')")
 	r.awaitEqual()
 	r.exec("ALTER TABLE t ALTER d TYPE varchar(1)")
 	r.awaitEqual()
