@@ -130,8 +130,8 @@ func (m *queueConsumer) fail(err error) {
 	m.stop()
 }
 
-// lost ends a command that has an end, whose exit code promises the acknowledgements. Any other goes
-// on: a broker that restarts can apply an acknowledgement, and then refuse its repetition.
+// lost ends a command that has an end, whose exit code promises the acknowledgements. Any other
+// goes on: a broker that restarts can apply an acknowledgement, and then refuse its repetition.
 func (m *queueConsumer) lost(err error) {
 	if errors.Is(err, kerr.InvalidRecordState) && !m.limited && !m.flags.untilEnd {
 		printEscaped(m.flags.wait.out, "troupe: warning: a printed record may be delivered again: %v\n", err)

@@ -258,7 +258,8 @@ func connectorJobs() []*job {
 			job{name: "nessie", run: "SyncToNessie", role: ungated},
 			job{name: "rest"}),
 		group(job{name: "pipelines", packages: "tests/connect", watches: workers},
-			job{name: "sync", run: "^TestSync(Command|Tutorial)", watches: "apps/connect/tablecli docs/connect/table-sync.md"},
+			job{name: "sync", run: "^TestSync(Command|Tutorial)", needs: "0.6.0",
+				watches: "apps/connect/tablecli docs/connect/table-sync.md"},
 			job{name: "debezium", run: "EqualDebeziums", watches: capture},
 			job{name: "migrations", run: "TestMigrations", watches: capture +
 				"apps/connect/mysql apps/connect/postgres"},

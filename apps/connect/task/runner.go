@@ -42,7 +42,7 @@ type runner struct {
 	gone map[connect.Partition]state.Progress
 	// rejected is the record for which its last run has failed.
 	rejected rejection
-	// failedTopic is that of the record for which a source's last run has failed, or empty.
+	// failedTopic is the topic of the record for which a source's last run has failed, or empty.
 	failedTopic string
 	// hasDisorder is set once records of a key were found out of order.
 	hasDisorder bool
