@@ -206,7 +206,8 @@ func (p *Partition) logOpened(c stage.Context, f *openedLog) {
 	p.syncOpened(c, f)
 	if onlySweeps(p.waitingRequests) && !p.mustFetch() && !p.replica.LeadsTier() && !p.replica.Compares() &&
 		!p.mustRewind() && !(copyLeader{p}).mayHaveToAbort() && !(p.replica.Leads() && p.localLog().hasQueues(c)) &&
-		p.replica.SyncedEnd() == p.log.End() && !(p.compaction.compacts(p.replica.Leadership()) && p.log.HasDirty()) {
+		p.repairs.idle() && p.replica.SyncedEnd() == p.log.End() &&
+		!(p.compaction.compacts(p.replica.Leadership()) && p.log.HasDirty()) {
 		p.sweepAndClose(c)
 		return
 	}

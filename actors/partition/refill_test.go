@@ -96,3 +96,20 @@ func TestADamagedFollowerIsKnownUntilItHeals(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOnlyReplicaKeepsReportingItsDamage(t *testing.T) {
+	w := newCluster(t, 1, 1)
+	defer w.close()
+	w.appendAcked(80)
+	w.world.RunFor(5 * time.Second)
+	m := w.nodes[0]
+	w.loseSegment(m, 1)
+	m.stage.Ask(message.PartitionAt(1, here), &message.WatchLog{HighWatermark: -1}, time.Minute, func(any) {})
+	for range 4 {
+		m.stage.Send(message.PartitionAt(1, here), &message.Sweep{})
+		w.world.RunFor(time.Second)
+	}
+	if b := m.bounds(); b.Damaged != 1 || b.Healing {
+		t.Errorf("after the sweeps: %+v", b)
+	}
+}

@@ -49,10 +49,8 @@ const (
 	scrubCost  = 500 * time.Microsecond
 )
 
-// idle reports whether the log may be closed.
-func (r *repairs) idle(leadership *message.Leadership) bool {
-	return !r.scrubbing && (len(r.damaged) == 0 || len(leadership.Replicas) <= 1)
-}
+// idle reports whether the log may be closed. Only the view of an open log reports its damage.
+func (r *repairs) idle() bool { return !r.scrubbing && len(r.damaged) == 0 }
 
 // needsTier reports whether only the object store has intact copies of damaged records.
 func (r *repairs) needsTier(l localLog) bool {

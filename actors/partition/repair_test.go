@@ -27,7 +27,7 @@ func TestRepairSources(t *testing.T) {
 	}
 	asked := len(h.asked)
 	l.shared = 2
-	if r.fetch(h, l); len(h.asked) != asked || !r.retryScheduled || r.idle(l.leadership) {
+	if r.fetch(h, l); len(h.asked) != asked || !r.retryScheduled || r.idle() {
 		t.Errorf("records that are not committed: %+v", r)
 	}
 }

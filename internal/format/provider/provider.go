@@ -41,10 +41,11 @@ var readers = map[string]reader{
 	"EnvVarConfigProvider": fromVariable, "env": fromVariable,
 }
 
-// Declares reports whether a setting lists providers, or names the class of one.
+// Declares reports whether a setting lists providers, or has the class or the limits of one.
 func Declares(name string) bool {
 	rest, ok := strings.CutPrefix(name, Property)
-	return ok && (rest == "" || strings.HasSuffix(rest, ".class"))
+	isLimit := strings.HasSuffix(rest, allowedPaths) || strings.HasSuffix(rest, allowedVariables)
+	return ok && (rest == "" || strings.HasSuffix(rest, ".class") || isLimit)
 }
 
 // Has reports whether settings declare a provider that this package has.
@@ -70,7 +71,7 @@ func Expand(text string, settings map[string]string, s Source) (expanded string,
 		if err != nil {
 			return ""
 		}
-		value, failure := read(s, parts[2])
+		value, failure := read(s.limitedBy(settings, parts[1]), parts[2])
 		if failure != nil {
 			err = fmt.Errorf("%s: %w", whole, failure)
 		}
