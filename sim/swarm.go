@@ -242,12 +242,13 @@ func (s swarm) addBacklog(r *rand.Rand) {
 	w.PaceMillis = 10
 	w.PatienceMillis = 2000
 	s.Clients = append(s.Clients, w)
+	s.Broker["replica.fetch.backoff.ms"] = "20"
 	const alone = 1500
 	at := 300 + r.IntN(s.Millis/4)
 	s.Faults = append(s.Faults,
 		Fault{Kind: Kill, Node: follower, AtMillis: at, ForMillis: alone + r.IntN(200)},
 		Fault{Kind: Kill, Node: leader, AtMillis: at + alone, ForMillis: 10},
-		Fault{Kind: Slow, Node: leader, AtMillis: at + alone, ForMillis: 600, Amount: pickInt(r, 100, 300, 1000)})
+		Fault{Kind: Slow, Node: leader, AtMillis: at + alone, ForMillis: 1200, Amount: pickInt(r, 50, 100)})
 }
 
 // addUndelete keeps deleted topics, also those that other clients delete, and adds an undeleter.
