@@ -33,8 +33,13 @@ type queueFacts struct {
 }
 
 // queueFindings returns the findings of the share groups among listed groups.
-func (in *inquiry) queueFindings(ctx context.Context, groups []*groupFacts) (findings []Finding) {
-	queues := slices.DeleteFunc(in.queues(ctx, groups, nodeTimeout), in.isMirroredQueue)
+func (in *inquiry) queueFindings(ctx context.Context, groups []*groupFacts) []Finding {
+	return in.checkQueues(ctx, in.queues(ctx, groups, nodeTimeout))
+}
+
+// checkQueues returns those findings for queues that are described already.
+func (in *inquiry) checkQueues(ctx context.Context, queues []*Queue) (findings []Finding) {
+	queues = slices.DeleteFunc(queues, in.isMirroredQueue)
 	if len(queues) == 0 {
 		return nil
 	}
@@ -76,7 +81,14 @@ func (in *inquiry) isMirroredQueue(q *Queue) bool {
 // explainQueue has the findings of a share group as causes.
 func (in *inquiry) explainQueue(ctx context.Context, g *groupFacts) *Explanation {
 	var causes []Cause
-	findings := in.queueFindings(ctx, []*groupFacts{{name: g.name, kind: g.kind, coordinator: g.coordinator}})
+	queues := in.queues(ctx, []*groupFacts{{name: g.name, kind: g.kind, coordinator: g.coordinator}}, nodeTimeout)
+	var partitions []partitionRef
+	for _, q := range queues {
+		for _, p := range q.Partitions {
+			partitions = append(partitions, partitionRef{p.Topic, p.Partition})
+		}
+	}
+	findings := in.checkQueues(ctx, queues)
 	sortByHarm(findings)
 	for _, f := range findings {
 		isStuck := f.Kind == FindingQueueBacklog || f.Kind == FindingQueuePaused
@@ -89,6 +101,7 @@ func (in *inquiry) explainQueue(ctx context.Context, g *groupFacts) *Explanation
 		}
 		causes = append(causes, c)
 	}
+	causes = append(causes, in.groupDamageCauses(ctx, partitions)...)
 	return newExplanation("group", g.name, causes, "It is a share group with "+text.Plural(len(g.members), "member")+", and the doctor has no finding.")
 }
 

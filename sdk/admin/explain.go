@@ -96,6 +96,7 @@ const (
 	ReasonStuckMove          Reason = "stuck-move"
 	ReasonDiskFull           Reason = "disk-full"
 	ReasonDiskHangs          Reason = "disk-hangs"
+	ReasonDamagedLog         Reason = "damaged-log"
 	ReasonOpenTransaction    Reason = "open-transaction"
 	ReasonUnwrittenMarkers   Reason = "unwritten-markers"
 	ReasonHangingTransaction Reason = "hanging-transaction"

@@ -54,6 +54,30 @@ func (in *inquiry) diskCauses(partitions []partitionRef, disks map[int32]nodeDis
 	return causes
 }
 
+// damageCauses returns a cause for each node that leads partitions with damaged logs. No cause is
+// stuck for a group, since nodes do not report whether it has passed the damage.
+func (in *inquiry) damageCauses(partitions []partitionRef, reported map[int32]vitals.Disk, isStuck bool) (all []Cause) {
+	for _, node := range slices.Sorted(maps.Keys(reported)) {
+		damaged := slices.DeleteFunc(slices.Clone(partitions), func(p partitionRef) bool {
+			name := fmt.Sprintf("%s/%d", p.topic, p.index)
+			return in.log(p).Leader != node || !slices.Contains(reported[node].Damaged, name)
+		})
+		if len(damaged) > 0 {
+			all = append(all, Cause{Reason: ReasonDamagedLog, Stuck: isStuck,
+				Text: fmt.Sprintf("Node %d leads %s with a damaged log, so readers stop at the lost records.",
+					node, partitionsText(damaged)),
+				Remedies: []Remedy{in.remedy("Start all replicas. For other options, run:", "doctor", nil)}})
+		}
+	}
+	return all
+}
+
+// groupDamageCauses returns those causes for the partitions that a group reads.
+func (in *inquiry) groupDamageCauses(ctx context.Context, partitions []partitionRef) []Cause {
+	partitions = slices.DeleteFunc(partitions, func(p partitionRef) bool { return in.log(p) == nil })
+	return in.damageCauses(partitions, in.reportedDisks(ctx, partitions), false)
+}
+
 func (in *inquiry) fullDiskCause(node int32, stopped []partitionRef) Cause {
 	const step = "Enlarge the disk, or lower the retention of large topics. To see the topic's settings:"
 	return Cause{Reason: ReasonDiskFull, Stuck: true,

@@ -28,6 +28,13 @@ func (c *Client) ExplainGroup(ctx context.Context, name string, o ExplainOptions
 		backlog := in.loadBacklogs(ctx, []*groupFacts{g}, seen)[0]
 		in.skipHiddenTopics(g)
 		causes := slices.Concat(in.memberCauses(g), in.backlogCauses(g, backlog), in.heldBackCauses(ctx, backlog))
+		var behind []partitionRef
+		for _, b := range backlog {
+			if b.bounds != nil && b.from < b.bounds.end {
+				behind = append(behind, b.partitionRef)
+			}
+		}
+		causes = append(causes, in.groupDamageCauses(ctx, behind)...)
 		e := newExplanation("group", name, causes, wellGroupText(g, backlog))
 		e.Evidence = groupEvidence(g, backlog)
 		return e, nil

@@ -33,7 +33,8 @@ func (c *Client) ExplainTopic(ctx context.Context, name string, o ExplainOptions
 		parts, _ := in.openParts(ctx, unstable)
 		transactions := in.tracedCauses(ctx, in.traceParts(ctx, parts))
 		causes := slices.Concat(in.diskCauses(partitions, disks, reported), in.leaderCauses(partitions),
-			in.minISRCauses(ctx, partitions), transactions, in.replicaCauses(partitions, disks, firstGaps))
+			in.damageCauses(partitions, reported, true), in.minISRCauses(ctx, partitions), transactions,
+			in.replicaCauses(partitions, disks, firstGaps))
 		e := newExplanation("topic", name, causes,
 			"Every partition has a leader that answers, all replicas are in sync, and no old transaction is open.")
 		e.Evidence = append(e.Evidence, fmt.Sprintf("The topic has %s with %s each.",

@@ -41,7 +41,10 @@ func (c *cluster) restartWithoutSegment(n int32, index int) {
 	c.must(err)
 	c.must(os.Remove(segments[index]))
 	c.Node(n).Start()
-	c.awaitLog(n, "log damaged")
+	wait.Until(c.t, patience, "the damage in the node's log", func() bool {
+		_ = broker.Command(c.t, "topic", "describe", "orders", "-b", c.Node(n).Addr).Run() // opens an idle log
+		return strings.Contains(c.Node(n).Log(), "log damaged")
+	})
 }
 
 func (c *cluster) isReady(n int32) bool {
@@ -124,5 +127,24 @@ func TestANeededReplicaOfACompactedTopicHeals(t *testing.T) {
 	maps.DeleteFunc(got, isDeleted)
 	if maps.DeleteFunc(want, isDeleted); !maps.Equal(got, want) {
 		t.Errorf("the table is %v, want %v", got, want)
+	}
+}
+
+func TestExplainNamesADamagedLeader(t *testing.T) {
+	c := newNeededCluster(t)
+	for range 4 {
+		c.produce()
+	}
+	address := c.Node(2).Addr
+	c.troupe("consume", "orders", "--group", "billing", "--from", "start", "--count", "1", "-b", address)
+	c.troupe("queue", "reset", "workers", "--topic", "orders", "--to", "start", "-b", address)
+	c.troupe("config", "set", "topic", "orders", "min.insync.replicas=1", "-b", address)
+	c.troupe("partition", "move", "orders/0", "--to", "1", "--wait", "-b", address)
+	c.restartWithoutSegment(1, 1)
+	for _, subject := range []string{"topic orders", "group billing", "group workers"} {
+		wait.Until(t, patience, "the damage as a cause for "+subject, func() bool {
+			out, _ := broker.Command(t, strings.Fields("explain "+subject+" --json -b "+address)...).Output()
+			return strings.Contains(string(out), `"damaged-log"`)
+		})
 	}
 }
