@@ -20,8 +20,8 @@ import (
 // (API level 5). Without that, it would continue at its old sequence in a stream that was deleted
 // and created again, and miss the messages before it.
 
-// identityOf returns what tells a stream from an earlier one with its name. That is the time of its
-// creation, which a mirror's copy has too. A topic that a Kafka client has made has only its id.
+// identityOf returns a value that differs between streams of the same name. It is the creation
+// time, which a mirror's copy has too. A topic that a Kafka client has made has only its id.
 func identityOf(c stage.Context, t *image.Topic, stream string) string {
 	img := imageOf(c)
 	settings := img.TopicConfig(t, img.Layers(c.Self().Node, setting.Values{}))

@@ -42,7 +42,8 @@ func (c *cluster) restartWithoutSegment(n int32, index int) {
 	c.must(os.Remove(segments[index]))
 	c.Node(n).Start()
 	wait.Until(c.t, patience, "the damage in the node's log", func() bool {
-		_ = broker.Command(c.t, "topic", "describe", "orders", "-b", c.Node(n).Addr).Run() // opens an idle log
+		// The command makes the node open an idle log.
+		_ = broker.Command(c.t, "topic", "describe", "orders", "-b", c.Node(n).Addr).Run()
 		return strings.Contains(c.Node(n).Log(), "log damaged")
 	})
 }
