@@ -82,12 +82,12 @@ type sizedTopic struct {
 	bytes int64
 }
 
-// coverShortfall returns the topics to purge: tiny ones first, and then the oldest. It spares those
-// that are not needed beside a later choice. all are in the order of their deletion.
+func (t sizedTopic) purgeClass() image.PurgeClass { return t.topic.PurgeClass(t.bytes < tinyBytes) }
+
+// coverShortfall returns the topics to purge, by their class and then the oldest first. It spares
+// those that are not needed beside a later choice. all are in the order of their deletion.
 func coverShortfall(all []sizedTopic, shortfall int64) (topics []*image.Topic) {
-	slices.SortStableFunc(all, func(a, b sizedTopic) int {
-		return cmp.Compare(min(a.bytes/tinyBytes, 1), min(b.bytes/tinyBytes, 1))
-	})
+	slices.SortStableFunc(all, func(a, b sizedTopic) int { return cmp.Compare(a.purgeClass(), b.purgeClass()) })
 	count := 0
 	for ; count < len(all) && shortfall > 0; count++ {
 		shortfall -= all[count].bytes

@@ -23,3 +23,11 @@ func TestAShortDiskPurgesTinyTopicsFirstAndNoneInVain(t *testing.T) {
 		}
 	}
 }
+
+func TestAShortDiskPurgesALoadTestBeforeAnOlderTopic(t *testing.T) {
+	loadTest := &image.Topic{Name: "load-test", IsShortLived: true}
+	got := coverShortfall([]sizedTopic{{&image.Topic{Name: "orders"}, 100 << 20}, {loadTest, 100 << 20}}, 50<<20)
+	if !slices.Equal(got, []*image.Topic{loadTest}) {
+		t.Errorf("purged %+v", got)
+	}
+}

@@ -26,7 +26,10 @@ func (k *Controller) applyCommitted(c stage.Context, m *raftpb.Message) {
 			c.Fail(fmt.Errorf("controller: %w", err))
 		}
 		changes = append(changes, change)
-		k.appraiser.noteChange(c.Now(), before, k.image, change, k.leading)
+		k.appraiser.noteChange(before, k.image, change)
+		if k.leading {
+			k.young.noteCreations(c.Now(), before, change)
+		}
 		k.logGrowth.add(len(e.GetData()))
 		k.becomingLeader = k.becomingLeader || k.isOwnFirstEntry(c, e)
 	}

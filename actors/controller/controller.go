@@ -165,6 +165,7 @@ type Controller struct {
 	// aging is the message of the timer that runs for the deletion clock; nil if there is none.
 	aging     *agingDue
 	appraiser appraiser
+	young     youngTopics
 	// memberSeenAt has, while this node leads, the tick of the last message of each member.
 	memberSeenAt map[uint64]uint64
 	// requestedDirectories are the data directories with which nodes tried to register while there

@@ -12,8 +12,6 @@ import (
 )
 
 const (
-	// shortLife is the age below which a topic is short-lived at its deletion.
-	shortLife = 10 * time.Minute
 	// appraisalAsksMax bounds the requests to partitions that are under way.
 	appraisalAsksMax = 64
 	appraisalTimeout = 2 * time.Second
@@ -21,15 +19,11 @@ const (
 	appraisalDelay = 50 * time.Millisecond
 )
 
-// appraiser finds the worth of deleted topics while they exceed their cap. It runs on the leader of
-// the quorum and stores nothing. A new leader asks again, and knows no topic to be short-lived.
+// appraiser counts the records of deleted topics while they exceed their cap. It runs on the leader
+// of the quorum and stores nothing, so a new leader asks again.
 type appraiser struct {
-	// created has the young topics that this node has created as the leader.
-	created map[message.TopicID]time.Time
-	// shortLived are the deleted topics that were young at their deletion.
-	shortLived map[message.TopicID]bool
-	// worths has the topics of this round and of earlier ones.
-	worths map[message.TopicID]metadata.Worth
+	// records has the topics of this round and of earlier ones, as in metadata.PurgeExcess.
+	records map[message.TopicID]int64
 	// isBusy is set from the timer of a round to its end. renames is Image.Renames at its begin.
 	isBusy  bool
 	renames int64
@@ -46,47 +40,32 @@ type askedPartition struct {
 }
 
 func newAppraiser() appraiser {
-	return appraiser{created: map[message.TopicID]time.Time{}, shortLived: map[message.TopicID]bool{},
-		worths: map[message.TopicID]metadata.Worth{}, asked: map[stage.RequestID]askedPartition{},
+	return appraiser{records: map[message.TopicID]int64{}, asked: map[stage.RequestID]askedPartition{},
 		silent: map[message.NodeID]bool{}}
 }
 
-// noteChange follows the creations, deletions, undeletes and purges of one entry.
-func (a *appraiser) noteChange(now time.Time, before, after *image.Image, change image.Change, leads bool) {
+// noteChange forgets the records of the topics that an entry purges, deletes or undeletes.
+func (a *appraiser) noteChange(before, after *image.Image, change image.Change) {
 	for _, t := range change.Removed {
-		a.forget(t.ID)
+		delete(a.records, t.ID)
 	}
 	for _, id := range change.Topics {
-		switch was, is := before.StoredTopic(id), after.StoredTopic(id); {
-		case was == nil && leads:
-			a.created[id] = now
-		case was == nil || is == nil || was.Name == is.Name:
-		default:
-			created, isKnown := a.created[id]
-			a.forget(id)
-			if isKnown && now.Sub(created) < shortLife {
-				a.shortLived[id] = true
-			}
+		if was, is := before.StoredTopic(id), after.StoredTopic(id); was != nil && is != nil && was.Name != is.Name {
+			delete(a.records, id)
 		}
 	}
-}
-
-func (a *appraiser) forget(id message.TopicID) {
-	delete(a.created, id)
-	delete(a.shortLived, id)
-	delete(a.worths, id)
 }
 
 // beginRound lists the partitions of the deleted topics whose records are not known.
 func (a *appraiser) beginRound(img *image.Image) {
 	a.renames = img.Renames()
-	maps.DeleteFunc(a.worths, func(id message.TopicID, _ metadata.Worth) bool { return img.StoredTopic(id) == nil })
+	maps.DeleteFunc(a.records, func(id message.TopicID, _ int64) bool { return img.StoredTopic(id) == nil })
 	clear(a.silent)
 	for t := range img.DeletedTopics() {
-		if w, isKnown := a.worths[t.ID]; isKnown && w.Records != metadata.UnknownRecords {
+		if records, isKnown := a.records[t.ID]; isKnown && records != metadata.UnknownRecords {
 			continue
 		}
-		a.worths[t.ID] = metadata.Worth{IsShortLived: a.shortLived[t.ID]}
+		a.records[t.ID] = 0
 		for i := range int32(len(t.Partitions)) {
 			a.unasked = append(a.unasked, t.PartitionID(i))
 		}
@@ -128,16 +107,13 @@ func (a *appraiser) receive(c stage.Context) bool {
 
 // addRecords adds the records of one partition; a negative number if they are unknown.
 func (a *appraiser) addRecords(topic message.TopicID, records int64) {
-	w, isWanted := a.worths[topic]
-	if !isWanted {
-		return
+	switch sum, isWanted := a.records[topic]; {
+	case !isWanted:
+	case records < 0 || records > metadata.UnknownRecords-sum:
+		a.records[topic] = metadata.UnknownRecords
+	default:
+		a.records[topic] = sum + records
 	}
-	if records < 0 || records > metadata.UnknownRecords-w.Records {
-		w.Records = metadata.UnknownRecords
-	} else {
-		w.Records += records
-	}
-	a.worths[topic] = w
 }
 
 // appraisalDue is a message to self.
@@ -170,7 +146,7 @@ func (k *Controller) continueAppraisal(c stage.Context) {
 		a.renames = 0
 		return
 	}
-	d, _ := k.machine.Decide(k.proposedImage, k.store.nextIndex(), &metadata.PurgeExcess{Worths: a.worths})
+	d, _ := k.machine.Decide(k.proposedImage, k.store.nextIndex(), &metadata.PurgeExcess{Records: a.records})
 	if len(d.Records) > 0 {
 		k.propose(c, d, request{})
 	}

@@ -40,7 +40,8 @@ const (
 func (k *Controller) start(c stage.Context) {
 	k.store.incarnation = c.Rand().Uint64()
 	k.machine = metadata.StateMachine{Node: c.Self().Node, Static: k.opts.Static, Random: c.Rand().Uint64, HighestMember: k.highestMember,
-		Members: k.memberNodes, Runs: func(n message.NodeID) bool { return k.sessions.running[n] }}
+		Members: k.memberNodes, Runs: func(n message.NodeID) bool { return k.sessions.running[n] },
+		IsYoung: k.young.isYoung}
 	c.Ask(message.DiskAt(c.Self().Node), &message.Recover{Partition: message.MetadataLog}, recoverTimeout)
 }
 

@@ -31,7 +31,8 @@ const (
 	// topics that can return.
 	Level6
 	// Level7 has the refill of damaged segments, a topic ID for each name, transactions that pass a
-	// deleted topic, and static members and warm-up tasks of streams groups.
+	// deleted topic, short-lived deleted topics, and static members and warm-up tasks of streams
+	// groups.
 	Level7
 
 	// NewestLevel is the level of this program.

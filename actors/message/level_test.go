@@ -27,6 +27,7 @@ func TestLevelsOfRecords(t *testing.T) {
 		{&NodeIDsRecord{}, Level1},
 		{&ACLRecord{}, Level2},
 		{&IDNameRecord{}, Level7},
+		{&ShortLivedRecord{}, Level7},
 		{&ProbationRecord{Probation: Probation{Reason: LinkCut}}, Level5},
 		{&ProbationRecord{Probation: Probation{Reason: FollowerSlow}}, Level6},
 		{&DelegationTokenRecord{}, Level2},

@@ -182,6 +182,7 @@ const (
 	tagTopicName
 	tagDeletionClock
 	tagIDName
+	tagShortLived
 )
 
 func (*ClusterRecord) metadataRecord() recordTag         { return tagCluster }

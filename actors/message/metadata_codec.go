@@ -423,6 +423,7 @@ var newRecordWithFields = map[recordTag]func() MetadataRecord{
 	tagTopicName:         func() MetadataRecord { return new(TopicNameRecord) },
 	tagDeletionClock:     func() MetadataRecord { return new(DeletionClockRecord) },
 	tagIDName:            func() MetadataRecord { return new(IDNameRecord) },
+	tagShortLived:        func() MetadataRecord { return new(ShortLivedRecord) },
 	tagProbation:         func() MetadataRecord { return new(ProbationRecord) },
 	tagMirrorWithReports: func() MetadataRecord { return &MirrorRecord{Mirror: Mirror{Reports: []string{}}} },
 	tagMirrorWithGroups:  func() MetadataRecord { return &MirrorRecord{Mirror: Mirror{CopiedGroups: []string{}}} },

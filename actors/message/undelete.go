@@ -41,6 +41,9 @@ type IDNameRecord struct {
 	Name string
 }
 
+// ShortLivedRecord marks a deleted topic that was young at its deletion. An undelete ends the mark.
+type ShortLivedRecord struct{ ID TopicID }
+
 // DeletionClockRecord sets the clock by which deleted topics expire. The leaders of the quorum
 // advance it by their timers, so it never jumps, and stands still while the cluster is down.
 type DeletionClockRecord struct{ Millis int64 }
@@ -66,6 +69,9 @@ type TopicUndeleted struct {
 func (*TopicNameRecord) metadataRecord() recordTag     { return tagTopicName }
 func (*DeletionClockRecord) metadataRecord() recordTag { return tagDeletionClock }
 func (*IDNameRecord) metadataRecord() recordTag        { return tagIDName }
+func (*ShortLivedRecord) metadataRecord() recordTag    { return tagShortLived }
+
+func (r *ShortLivedRecord) fields(c *codec) { c.id(&r.ID) }
 
 func (r *IDNameRecord) fields(c *codec) {
 	c.id(&r.ID)

@@ -88,6 +88,8 @@ func (d *Draft) apply(r message.MetadataRecord) error {
 		return d.renameTopic(r)
 	case *message.IDNameRecord:
 		return d.setIDName(r)
+	case *message.ShortLivedRecord:
+		return d.setShortLived(r)
 	case *message.DeletionClockRecord:
 		d.image.deletionClock = r.Millis
 	case *message.ConfigRecord:

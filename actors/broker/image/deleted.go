@@ -22,6 +22,27 @@ func (t *Topic) IsDeleted() bool { return len(t.Deletions) > 0 && protocol.IsAli
 // Deletion returns the last deletion of a topic that has had one.
 func (t *Topic) Deletion() message.Deletion { return t.Deletions[len(t.Deletions)-1] }
 
+// PurgeClass orders deleted topics for an early purge, the lowest class first.
+type PurgeClass int
+
+// The values of PurgeClass.
+const (
+	TinyAndShortLived PurgeClass = iota
+	TinyOrShortLived
+	Valuable
+)
+
+// PurgeClass returns the class of a deleted topic. The caller measures whether it is tiny.
+func (t *Topic) PurgeClass(isTiny bool) PurgeClass {
+	switch {
+	case isTiny && t.IsShortLived:
+		return TinyAndShortLived
+	case isTiny || t.IsShortLived:
+		return TinyOrShortLived
+	}
+	return Valuable
+}
+
 // Alias returns the name that stands for the topic after it has lost the given name.
 func (t *Topic) Alias(name string) string { return protocol.TopicAlias(name, t.ID.String()) }
 
@@ -134,12 +155,22 @@ func (d *Draft) renameTopic(r *message.TopicNameRecord) error {
 	}
 	t.Name = r.Name
 	t.Deletions = r.Deletions
+	t.IsShortLived = false
 	t.deriveOtherID()
 	d.listTopic(t)
 	if len(own) > 0 {
 		d.image.configs.Set(configKey(message.ResourceTopic, t.Name), own)
 	}
 	d.image.renames++
+	return nil
+}
+
+func (d *Draft) setShortLived(r *message.ShortLivedRecord) error {
+	t, err := d.topic(r.ID)
+	if err != nil {
+		return err
+	}
+	t.IsShortLived = true
 	return nil
 }
 

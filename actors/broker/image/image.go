@@ -103,6 +103,8 @@ type Topic struct {
 	Mirror *message.MirroredTopic
 	// Deletions are as in message.TopicNameRecord. They stay after an undelete.
 	Deletions []message.Deletion
+	// IsShortLived is set for a deleted topic that was young at its deletion.
+	IsShortLived bool
 	// IDName is the only name under which clients see ID; empty: any. See PublicID.
 	IDName string
 	// otherID is the public id if that differs from ID, and else zero.

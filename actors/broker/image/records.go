@@ -51,6 +51,9 @@ func (t *Topic) records(to []message.MetadataRecord) []message.MetadataRecord {
 	if len(t.Deletions) > 0 {
 		to = append(to, &message.TopicNameRecord{ID: t.ID, Name: t.Name, Deletions: t.Deletions})
 	}
+	if t.IsShortLived {
+		to = append(to, &message.ShortLivedRecord{ID: t.ID})
+	}
 	if t.IDName != "" {
 		to = append(to, &message.IDNameRecord{ID: t.ID, Name: t.IDName})
 	}

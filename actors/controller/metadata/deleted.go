@@ -12,19 +12,26 @@ import (
 // formerNamesMax is how many lost names a topic remembers, for the markers of open transactions.
 const formerNamesMax = 16
 
-// deletionRecord returns the record that deletes a topic: for good, or so that it can be undeleted.
+// deletionRecords returns the records that delete a topic, for good or until an undelete.
 // An unfinished restore and a mirror's copy cannot continue later, and the registry has one topic.
-func deletionRecord(t *task, topic *image.Topic, m *message.DeleteTopics) message.MetadataRecord {
+func deletionRecords(t *task, topic *image.Topic, m *message.DeleteTopics) []message.MetadataRecord {
 	cannotReturn := topic.Restoring || topic.IsMirrored() || protocol.StateOf(topic.Name) != ""
 	if m.Purge != message.NoPurge || cannotReturn || t.image().DeletedRetention(t.layers()) == 0 {
-		return &message.TopicRemoved{ID: topic.ID}
+		return []message.MetadataRecord{&message.TopicRemoved{ID: topic.ID}}
 	}
 	hasSameName := func(d message.Deletion) bool { return d.Name == topic.Name }
 	all := slices.DeleteFunc(slices.Clone(topic.Deletions), hasSameName)
 	all = append(all, message.Deletion{Name: topic.Name, By: m.By, Index: t.index, Millis: t.Now.UnixMilli(),
 		Clock: t.image().DeletionClock()})
 	all = all[max(0, len(all)-formerNamesMax):]
-	return &message.TopicNameRecord{ID: topic.ID, Name: topic.Alias(topic.Name), Deletions: all}
+	records := []message.MetadataRecord{
+		&message.TopicNameRecord{ID: topic.ID, Name: topic.Alias(topic.Name), Deletions: all}}
+	// A topic that somebody has undeleted has shown its worth.
+	isShortLived := len(topic.Deletions) == 0 && t.IsYoung != nil && t.IsYoung(topic.ID, t.Now)
+	if isShortLived && t.image().Level() >= message.Level7 {
+		records = append(records, &message.ShortLivedRecord{ID: topic.ID})
+	}
+	return records
 }
 
 // purgeDeleted purges a topic by its alias, unless it was undeleted meanwhile.

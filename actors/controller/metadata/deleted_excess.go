@@ -16,35 +16,22 @@ const UnknownRecords = math.MaxInt64
 // tinyRecords is the number of records below which a topic is tiny.
 const tinyRecords = 1000
 
-// Worth is what the order of purges knows of a deleted topic.
-type Worth struct {
-	// Records is the sum of its partitions' high watermarks, or UnknownRecords.
-	Records int64
-	// IsShortLived is set if it was deleted soon after its creation.
-	IsShortLived bool
+// worth is what the order of purges knows of a deleted topic. The zero value is an empty topic.
+type worth struct {
+	records int64
+	class   image.PurgeClass
 }
 
-// compare orders topics by their worth. Empty ones come first, then those that are both tiny and
-// short-lived, then those that are either. Among these, only the magnitude of the records counts.
-func (w Worth) compare(other Worth) int {
-	return cmp.Or(cmp.Compare(w.class(), other.class()), cmp.Compare(w.magnitude(), other.magnitude()))
+// compare puts empty topics first, and the others in the order of their classes. Within a class,
+// only the magnitude of the records counts.
+func (w worth) compare(other worth) int {
+	return cmp.Or(cmp.Compare(min(w.records, 1), min(other.records, 1)), cmp.Compare(w.class, other.class),
+		cmp.Compare(w.magnitude(), other.magnitude()))
 }
 
-func (w Worth) class() int {
-	switch isTiny := w.Records < tinyRecords; {
-	case w.Records == 0:
-		return 0
-	case isTiny && w.IsShortLived:
-		return 1
-	case isTiny || w.IsShortLived:
-		return 2
-	}
-	return 3
-}
-
-// magnitude is the same for all topics of the highest class, so the oldest of them goes first.
-func (w Worth) magnitude() (digits int) {
-	for n := w.Records; n > 0 && w.class() < 3; n /= 10 {
+// magnitude is the same for all valuable topics, so the oldest of them goes first.
+func (w worth) magnitude() (digits int) {
+	for n := w.records; n > 0 && w.class != image.Valuable; n /= 10 {
 		digits++
 	}
 	return digits
@@ -56,8 +43,17 @@ func (w Worth) magnitude() (digits int) {
 // The topics of the latest request stay, and displace no topic that is worth more than they are.
 // Otherwise one cleanup of a test suite would purge a topic that was deleted by mistake.
 type PurgeExcess struct {
-	// Worths lacks the topics that are not measured yet. Those neither count nor are purged.
-	Worths map[message.TopicID]Worth
+	// Records has the sum of each topic's high watermarks, or UnknownRecords. It lacks the topics
+	// that are not measured yet. Those neither count nor are purged.
+	Records map[message.TopicID]int64
+}
+
+func (m *PurgeExcess) worthOf(t *image.Topic) worth {
+	records := m.Records[t.ID]
+	if records == 0 {
+		return worth{}
+	}
+	return worth{records, t.PurgeClass(records < tinyRecords)}
 }
 
 func (m *PurgeExcess) decide(t *task) {
@@ -65,24 +61,24 @@ func (m *PurgeExcess) decide(t *task) {
 	excess := -int(t.layers().Number(setting.DeletedTopicPartitions))
 	var earlier []*image.Topic
 	var latestPartitions int
-	var latestWorth Worth
+	var latestWorth worth
 	for _, topic := range all {
-		switch worth, isMeasured := m.Worths[topic.ID]; {
+		switch records, isMeasured := m.Records[topic.ID]; {
 		case !isMeasured:
 		case topic.Deletion().Index == all[len(all)-1].Deletion().Index:
 			latestPartitions += len(topic.Partitions)
-			if worth.Records != UnknownRecords && worth.compare(latestWorth) > 0 {
-				latestWorth = worth
+			if records != UnknownRecords && m.worthOf(topic).compare(latestWorth) > 0 {
+				latestWorth = m.worthOf(topic)
 			}
 		default:
 			excess += len(topic.Partitions)
 			earlier = append(earlier, topic)
 		}
 	}
-	slices.SortStableFunc(earlier, func(a, b *image.Topic) int { return m.Worths[a.ID].compare(m.Worths[b.ID]) })
+	slices.SortStableFunc(earlier, func(a, b *image.Topic) int { return m.worthOf(a).compare(m.worthOf(b)) })
 	var records []message.MetadataRecord
 	for _, topic := range earlier {
-		isDisplaced := excess+latestPartitions > 0 && m.Worths[topic.ID].compare(latestWorth) <= 0
+		isDisplaced := excess+latestPartitions > 0 && m.worthOf(topic).compare(latestWorth) <= 0
 		if excess <= 0 && !isDisplaced {
 			break
 		}

@@ -56,7 +56,7 @@ func (t *task) deleteTopic(ref message.TopicRef, m *message.DeleteTopics) (messa
 	}
 	t.apply(t.historyOfCopies(topic.Name)...)
 	ref = message.TopicRef{Name: topic.Name, ID: topic.PublicID()}
-	t.apply(deletionRecord(t, topic, m))
+	t.apply(deletionRecords(t, topic, m)...)
 	return ref, message.Problem{}
 }
 

@@ -49,6 +49,8 @@ type StateMachine struct {
 	// Runs reports whether a node has registered or sent a heartbeat since this one leads; nil: all
 	// have.
 	Runs func(message.NodeID) bool
+	// IsYoung reports whether a topic was created only minutes before a time; nil: none was.
+	IsYoung func(message.TopicID, time.Time) bool
 	// Now is the time of the decision.
 	Now time.Time
 }

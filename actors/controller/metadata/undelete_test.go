@@ -107,11 +107,11 @@ func TestU9TenThousandCyclesStayWithinTheCap(t *testing.T) {
 	}
 }
 
-// purgeExcess takes the topics that worths lacks, by their last names, for empty ones.
-func (c streamCluster) purgeExcess(worths map[string]Worth) (kept []string) {
-	m := &PurgeExcess{Worths: map[message.TopicID]Worth{}}
+// purgeExcess takes the topics that records lacks, by their last names, for empty ones.
+func (c streamCluster) purgeExcess(records map[string]int64) (kept []string) {
+	m := &PurgeExcess{Records: map[message.TopicID]int64{}}
 	for t := range c.image.DeletedTopics() {
-		m.Worths[t.ID] = worths[t.Deletion().Name]
+		m.Records[t.ID] = records[t.Deletion().Name]
 	}
 	c.ask(m)
 	for t := range c.image.DeletedTopics() {
@@ -123,17 +123,37 @@ func (c streamCluster) purgeExcess(worths map[string]Worth) (kept []string) {
 func TestTheCapPurgesTopicsOfLeastWorthFirst(t *testing.T) {
 	c := newStreamCluster(t, 0)
 	names := []string{"large", "larger", "unknown", "small", "load-test", "test", "empty", "latest"}
-	worths := map[string]Worth{"large": {Records: 5000}, "larger": {Records: 1e9}, "unknown": {Records: UnknownRecords},
-		"small": {Records: 10}, "load-test": {1e6, true}, "test": {500, true}, "latest": {Records: 5000}}
+	records := map[string]int64{"large": 5000, "larger": 1e9, "unknown": UnknownRecords, "small": 10,
+		"load-test": 1e6, "test": 500, "latest": 5000}
 	for _, name := range names {
+		c.machine.IsYoung = func(message.TopicID, time.Time) bool { return name == "test" || name == "load-test" }
 		c.createAndDelete(name)
 	}
 	for _, next := range []string{"empty", "test", "small", "load-test", "large", "larger", "unknown"} {
 		names = slices.DeleteFunc(names, func(name string) bool { return name == next })
 		c.capDeleted(len(names))
-		if kept := c.purgeExcess(worths); !slices.Equal(kept, names) {
+		if kept := c.purgeExcess(records); !slices.Equal(kept, names) {
 			t.Fatalf("kept %v, want %v", kept, names)
 		}
+	}
+}
+
+func TestATopicIsShortLivedUntilItsUndelete(t *testing.T) {
+	c, held := newStreamCluster(t, 0), newStreamCluster(t, message.Level6)
+	c.machine.IsYoung = func(message.TopicID, time.Time) bool { return true }
+	held.machine.IsYoung = c.machine.IsYoung
+	if held.createAndDelete("t").IsShortLived {
+		t.Error("level 6 has the record of level 7")
+	}
+	topic := c.createAndDelete("t")
+	restarted, _, err := image.Empty().Apply(c.image.Index, c.image.Records()...)
+	if err != nil || !restarted.StoredTopic(topic.ID).IsShortLived {
+		t.Errorf("a snapshot lacks the mark: %v", err)
+	}
+	c.undelete(topic, "t")
+	c.ask(c.image.NewDeletion("a test", message.NoPurge, message.TopicRef{Name: "t"}))
+	if again := c.image.StoredTopic(topic.ID); !again.IsDeleted() || again.IsShortLived {
+		t.Errorf("after an undelete and a second deletion: %+v", again)
 	}
 }
 
@@ -150,7 +170,7 @@ func TestOneLargeCleanupDisplacesNoValuableTopic(t *testing.T) {
 	c.createAndDelete("scratch")
 	c.ask(&message.CreateTopics{Topics: []message.NewTopic{{Name: "wide", Partitions: 9, ReplicationFactor: 1}}})
 	c.createAndDelete("wide")
-	kept := c.purgeExcess(map[string]Worth{"orders": {Records: 50}})
+	kept := c.purgeExcess(map[string]int64{"orders": 50})
 	if !slices.Equal(kept, []string{"orders", "wide"}) {
 		t.Errorf("kept %v", kept)
 	}
