@@ -4,10 +4,12 @@ package tablestatus
 const (
 	UnlimitedWAL          = "unlimited WAL"
 	UnprotectedMigrations = "unprotected migrations"
+	SynchronousStandby    = "synchronous standby"
 	InheritedRows         = "inherited rows"
 )
 
 // IsRisk reports whether a detail is one of those. They do not pass by themselves.
 func IsRisk(detail string) bool {
-	return detail == UnlimitedWAL || detail == UnprotectedMigrations || detail == InheritedRows
+	return detail == UnlimitedWAL || detail == UnprotectedMigrations || detail == SynchronousStandby ||
+		detail == InheritedRows
 }

@@ -77,7 +77,7 @@ func (d *database) setIdentity(ctx context.Context, t *listed, rule identityRule
 		err = d.alterHarmlessly(ctx, table, alter)
 	}
 	if err != nil {
-		return cmp.Or(d.exec(ctx, "ROLLBACK"), err)
+		return cmp.Or(err, d.exec(ctx, "ROLLBACK"))
 	}
 	return d.exec(ctx, "COMMIT")
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -177,13 +178,6 @@ func inspect(ctx context.Context, t *connect.Task) (facts map[string]string, err
 			facts["retained WAL"] = text.Bytes(max(int64(s.end-s.restart), 0))
 			facts["unconfirmed WAL"] = text.Bytes(max(int64(s.end-s.confirmed), 0))
 		}
-		unlimited, err := d.describeUnlimitedWAL(ctx)
-		if err != nil {
-			return err
-		}
-		if unlimited != "" {
-			facts["hint"] = "max_slot_wal_keep_size is unlimited, and " + facts["hint"]
-		}
 		return d.addSideEffects(ctx, facts, s)
 	})
 	return facts, err
@@ -191,30 +185,38 @@ func inspect(ctx context.Context, t *connect.Task) (facts map[string]string, err
 
 // addSideEffects adds how the connector affects the application.
 func (d *database) addSideEffects(ctx context.Context, facts map[string]string, s slot) error {
+	risks, err := d.readRisks(ctx)
+	if err != nil {
+		return err
+	}
+	if risks.isWALUnlimited {
+		facts["hint"] = "max_slot_wal_keep_size is unlimited, and " + facts["hint"]
+	}
 	var publications, earlier string
-	var isSynchronous bool
-	err := d.scan(ctx, `SELECT coalesce(string_agg(pubname, ', ' ORDER BY pubname), ''),
-			EXISTS (SELECT FROM pg_stat_replication WHERE pid = $2 AND sync_state <> 'async')
-				OR current_setting('synchronous_standby_names') LIKE '%*%',
+	var isSynchronous, hasTrigger bool
+	err = d.scan(ctx, `SELECT coalesce(string_agg(pubname, ', ' ORDER BY pubname), ''),
+			EXISTS (SELECT FROM pg_stat_replication WHERE pid = $2 AND sync_state <> 'async'),
+			EXISTS (SELECT FROM pg_event_trigger WHERE evtname = $6 AND evtenabled <> 'D'),
 			(SELECT coalesce(string_agg(slot_name, ', '), '') FROM pg_replication_slots WHERE NOT active AND slot_name <> $3
 				AND $4 || slot_name || ' of ' || $5 IN (SELECT obj_description(oid, 'pg_publication') FROM pg_publication))
 		FROM pg_publication WHERE starts_with(obj_description(oid, 'pg_publication'), $1)`,
-		[]any{d.slotMark(), s.process, d.slot, markPrefix, d.owner}, &publications, &isSynchronous, &earlier)
+		[]any{d.slotMark(), s.process, d.slot, markPrefix, d.owner, d.triggerName()},
+		&publications, &isSynchronous, &hasTrigger, &earlier)
 	if earlier != "" {
 		facts["earlier slots"] = earlier + ": each retains WAL until you call pg_drop_replication_slot"
 	}
 	if publications != "" {
 		facts["publications"] = publications
 	}
-	if publications != "" && !tablesync.IsOn(d.Config) {
+	if publications != "" && !(hasTrigger && tablesync.IsOn(d.Config)) {
 		facts["while stopped"] = "if a captured table loses its primary key, PostgreSQL refuses its updates and " +
 			"deletes until the connector runs again: give it REPLICA IDENTITY FULL first"
 		if d.version >= generatedVersion {
 			facts["while stopped"] += "; it also does so if a table with FULL gets a generated column"
 		}
 	}
-	if isSynchronous {
-		facts["synchronous standby"] = "commits can wait for the connector instead of a standby: name the standbys in synchronous_standby_names"
+	if isSynchronous || risks.takesAnyStandby {
+		facts[tablestatus.SynchronousStandby] = standbyRisk
 	}
 	return err
 }

@@ -28,13 +28,3 @@ func (h *holdback) pass(lsn uint64, now time.Time, delay time.Duration) uint64 {
 	}
 	return h.due
 }
-
-// confirm sends the status. A server that shuts down waits until all is flushed, or written if the
-// last status has no flushed position. So a second status keeps a held slot from delaying that.
-func (h *holdback) confirm(r *replication, durable uint64, delay time.Duration) error {
-	due := h.pass(durable, time.Now(), delay)
-	if err := r.sendStatus(due, due); err != nil || due == durable {
-		return err
-	}
-	return r.sendStatus(durable, 0)
-}

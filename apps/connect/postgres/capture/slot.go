@@ -49,17 +49,6 @@ func (d *database) readSlot(ctx context.Context) (s slot, err error) {
 	return s, err
 }
 
-// describeUnlimitedWAL returns a warning if nothing limits the log that the slot retains, or "".
-func (d *database) describeUnlimitedWAL(ctx context.Context) (string, error) {
-	var isUnlimited bool
-	err := d.scan(ctx, "SELECT current_setting('max_slot_wal_keep_size') = '-1'", nil, &isUnlimited)
-	if !isUnlimited {
-		return "", err
-	}
-	return "while the slot " + d.slot + " is not read, its WAL can fill the server's disk: " +
-		"set max_slot_wal_keep_size to what the disk can spare", nil
-}
-
 // findReaders returns another connector of the group whose offset the slot continues, or "", and
 // whether it continues ours. Only the offsets show that if the publication has no mark.
 func (d *database) findReaders(s slot) (other string, isOurs bool) {

@@ -75,6 +75,19 @@ type feedback struct {
 	holdback holdback
 	// isProven is set once the server's log is known to have the position's [history].
 	isProven atomic.Bool
+	// avoidsStandby is set if the server must not choose the stream as its synchronous standby.
+	avoidsStandby atomic.Bool
+}
+
+// confirm sends the status. A second status without a flushed position can follow it, which has two
+// effects. A server that shuts down then waits only until all is written, so a held slot does not
+// delay it. And the server chooses its synchronous standbys among the other clients.
+func (f *feedback) confirm(r *replication, durable uint64, delay time.Duration) error {
+	due := f.holdback.pass(durable, time.Now(), delay)
+	if err := r.sendStatus(due, due); err != nil || (due == durable && !f.avoidsStandby.Load()) {
+		return err
+	}
+	return r.sendStatus(durable, 0)
 }
 
 func (s *source) newStream(until pglogrepl.LSN) *stream {
@@ -183,7 +196,7 @@ func (r *stream) keepAlive(ctx context.Context) (stop func()) {
 	var sending sync.WaitGroup
 	sending.Go(func() {
 		// The reader notices a broken connection.
-		for isLast := false; r.feedback.holdback.confirm(r.session, r.confirmable(), held) == nil && !isLast; {
+		for isLast := false; r.feedback.confirm(r.session, r.confirmable(), held) == nil && !isLast; {
 			isLast = !delay.For(ctx, statusInterval)
 		}
 	})

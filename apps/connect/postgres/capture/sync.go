@@ -124,6 +124,7 @@ func (s *syncer) runSlots(ctx context.Context) error {
 		}
 		both, life := errgroup.WithContext(ctx)
 		revision := s.at.Sync.Revision
+		s.feedback = &feedback{}
 		both.Go(func() error { return s.watchCatalog(life, revision) })
 		both.Go(func() error { return s.followSlot(ctx, life) })
 		failure = both.Wait()
@@ -213,7 +214,6 @@ func (s *syncer) replaceSlot(ctx context.Context, gap string) error {
 
 // followSlot runs until life ends. Queries get ctx, since a canceled query ends its session.
 func (s *syncer) followSlot(ctx, life context.Context) error {
-	s.feedback = &feedback{}
 	s.transaction = transaction{}
 	s.bindings = map[uint32]*binding{}
 	s.sender.confirmed.Store(uint64(s.at.LSN))

@@ -116,23 +116,24 @@ const baseTypeSQL = `WITH RECURSIVE bases(kind, modifier, depth) AS (SELECT a.at
 const identityIndexSQL = `FROM pg_index WHERE indrelid = c.oid AND indisvalid AND indimmediate
 	AND CASE c.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END`
 
+// uniqueIndexSQL finds the unique indexes without nulls of the table c, with their column numbers.
+const uniqueIndexSQL = `FROM pg_index, LATERAL (SELECT (indkey::int2[])[:indnkeyatts - 1] AS numbers) k
+	WHERE indrelid = c.oid AND indisunique AND indisvalid AND indpred IS NULL AND indexprs IS NULL
+		AND NOT EXISTS (SELECT FROM pg_attribute
+			WHERE attrelid = c.oid AND attnum = ANY (numbers) AND NOT ` + postgres.NeverNullSQL + `)`
+
 // identifiersSQL returns the identifiers of the table c.
 const identifiersSQL = `SELECT json_agg(json_build_object('oid', indexrelid::int8, 'isPrimary', indisprimary,
 		'name', (SELECT relname FROM pg_class WHERE oid = indexrelid)) ORDER BY indexrelid)
-	FROM pg_index WHERE indrelid = c.oid AND indisunique AND indisvalid AND indimmediate AND indpred IS NULL
-		AND indexprs IS NULL AND NOT EXISTS (SELECT FROM pg_attribute
-			WHERE attrelid = c.oid AND attnum = ANY ((indkey::int2[])[:indnkeyatts - 1])
-				AND NOT ` + postgres.NeverNullSQL + `)`
+	` + uniqueIndexSQL + ` AND indimmediate`
 
 // syncKeySQL returns the key of the table c. Chunks need operators that agree with ORDER BY.
 const syncKeySQL = `SELECT json_build_object('columns', numbers, 'primary', indisprimary, 'deferred', NOT indimmediate,
 		'file', (SELECT relfilenode::int8 FROM pg_class WHERE oid = indexrelid),
 		'oid', coalesce((SELECT min(oid) FROM pg_constraint
 			WHERE conrelid = c.oid AND conindid = indexrelid AND contype IN ('p', 'u')), indexrelid)::int8)
-	FROM pg_index, LATERAL (SELECT (indkey::int2[])[:indnkeyatts - 1] AS numbers) k
-	WHERE indrelid = c.oid AND indisunique AND indisvalid AND indpred IS NULL
-		AND indnkeyatts = (SELECT count(*) FROM pg_attribute
-			WHERE attrelid = c.oid AND attnum = ANY (numbers) AND ` + postgres.NeverNullSQL + ` AND attgenerated = '')
+	` + uniqueIndexSQL + ` AND indnkeyatts = (SELECT count(*) FROM pg_attribute
+			WHERE attrelid = c.oid AND attnum = ANY (numbers) AND attgenerated = '')
 		AND (SELECT bool_and(opcdefault AND pg_opclass_is_visible(oid)) FROM pg_opclass WHERE oid = ANY (indclass::oid[]))
 	ORDER BY numbers <@ (SELECT (indkey::int2[])[:indnkeyatts - 1] ` + identityIndexSQL + ` AND c.relkind = 'r') DESC,
 		indisprimary DESC, indexrelid LIMIT 1`
@@ -234,6 +235,11 @@ func (t *catalogTable) needsPublishing() bool {
 
 // hasIdentity reports whether the table has the replica identity that a published update needs.
 func (t *catalogTable) hasIdentity() bool { return t.HasIdentityIndex || t.Identity == "f" }
+
+// refusesWrites reports whether the sync's publication makes the table's updates and deletes fail.
+func (t *catalogTable) refusesWrites() bool {
+	return t.Member != 0 && !t.HasIdentityIndex && (t.Identity != "f" || t.hasVirtualColumn())
+}
 
 func (t *catalogTable) hasVirtualColumn() bool {
 	return slices.ContainsFunc(t.Columns, func(c syncColumn) bool { return c.Generated == "v" && !c.IsDropped })

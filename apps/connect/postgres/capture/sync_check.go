@@ -23,9 +23,18 @@ func (d *database) checkSync(ctx context.Context) error {
 	positions := d.ownPositions()
 	state, ofSlot := d.readOwnSlot(ctx, len(positions) > 0)
 	errs := append(d.checkSyncServer(ctx, state), ofSlot)
-	// After the first start, a table stops by itself and must not keep the others from starting.
+	// After the first start, a refusal would leave the slot unread. A table stops by itself then, and
+	// the status has the risks.
 	if slices.ContainsFunc(positions, func(at connect.Fields) bool { return at["sync"] != nil }) {
 		return errors.Join(errs...)
+	}
+	risks, err := d.readRisks(ctx)
+	if err != nil {
+		return err
+	}
+	if risks.takesAnyStandby {
+		errs = append(errs, connect.Invalid("database.hostname", "commits could wait for the connector: "+
+			"run ALTER SYSTEM SET synchronous_standby_names with the names of the standbys instead of *"))
 	}
 	all, err := d.readCatalog(ctx)
 	if err != nil {
@@ -57,12 +66,11 @@ func (o *options) ownPositions() []connect.Fields {
 }
 
 func (d *database) checkSyncServer(ctx context.Context, state slot) []error {
-	var isStandby, mayCreate, mayWaitForUs, hasFreeSlot bool
+	var isStandby, mayCreate, hasFreeSlot bool
 	var slots int
 	err := d.scan(ctx, `SELECT pg_is_in_recovery(), has_database_privilege(current_database(), 'CREATE'),
-			current_setting('synchronous_standby_names') LIKE '%*%',
 			count(*) < current_setting('max_replication_slots')::int, count(*) FROM pg_replication_slots`,
-		nil, &isStandby, &mayCreate, &mayWaitForUs, &hasFreeSlot, &slots)
+		nil, &isStandby, &mayCreate, &hasFreeSlot, &slots)
 	if err != nil {
 		return []error{err}
 	}
@@ -74,10 +82,6 @@ func (d *database) checkSyncServer(ctx context.Context, state slot) []error {
 	if !mayCreate {
 		errs = append(errs, connect.Invalid("database.user", "the user cannot create a publication: "+
 			"run GRANT CREATE ON DATABASE %s TO %s", quote(d.server.Database.Text), quote(d.server.User.Text)))
-	}
-	if mayWaitForUs {
-		errs = append(errs, connect.Invalid(server, "commits could wait for the connector: "+
-			"run ALTER SYSTEM SET synchronous_standby_names with the names of the standbys instead of *"))
 	}
 	if !hasFreeSlot && !state.exists {
 		errs = append(errs, connect.Invalid(server, "the server has no free replication slot: "+

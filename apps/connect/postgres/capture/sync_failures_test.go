@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
-	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/tests/servers"
 )
 
@@ -179,11 +178,7 @@ func testSyncRefusals(r *syncRig) {
 	r.contains(r.awaitPhase("t", tablestatus.Stopped), "BYPASSRLS")
 	r.exec("DELETE FROM t WHERE id = 1; INSERT INTO u VALUES (1)")
 	r.awaitRows("u", "TABLE u")
-	restarted := &connect.SourceTask{Task: *r.task(), Offsets: r.offsets}
-	restarted.FindPositions = func(_, _ string) map[string][]connect.Fields {
-		return map[string][]connect.Fields{"shop": {restarted.Position(connect.Fields{"server": "shop"})}}
-	}
-	r.must(check(r.Context(), &restarted.Task))
+	r.must(check(r.Context(), r.restartedTask()))
 	r.exec("ALTER ROLE syncer BYPASSRLS")
 	r.awaitEqual()
 }

@@ -88,6 +88,12 @@ func (s *syncer) watchCatalog(ctx context.Context, revision string) error {
 		if now, err := d.readRevision(ctx); err != nil || now != revision {
 			return cmp.Or(err, errRepublished)
 		}
+		risks, err := d.readRisks(ctx)
+		if err != nil {
+			return err
+		}
+		risks.report(s.options)
+		s.feedback.avoidsStandby.Store(risks.takesAnyStandby)
 		before := version
 		if err := d.scan(ctx, catalogVersionSQL, nil, &version); err != nil {
 			return err
@@ -102,7 +108,7 @@ func (s *syncer) watchCatalog(ctx context.Context, revision string) error {
 				s.needsSurvey.Store(true)
 			}
 			known, readAt = all, time.Now()
-			if err := p.reportRisks(ctx, s.task.Report, all); err != nil {
+			if err := p.reportTables(ctx, all); err != nil {
 				return err
 			}
 		}
@@ -118,19 +124,15 @@ func (s *syncer) watchCatalog(ctx context.Context, revision string) error {
 	return context.Cause(ctx)
 }
 
-// reportRisks keeps the event trigger installed. It reports how the sync can still harm the source,
-// and what the copies lack.
-func (p *publisher) reportRisks(ctx context.Context, report func(name, value string), all []*catalogTable) (err error) {
+// reportTables keeps the event trigger installed. It reports the tables that a migration can harm
+// without it, and those whose copies lack rows.
+func (p *publisher) reportTables(ctx context.Context, all []*catalogTable) (err error) {
 	if p.triggerObstacle == "" {
 		p.triggerObstacle, err = p.installTrigger(ctx)
-		if err != nil {
-			return err
-		}
 	}
-	unlimited, err := p.describeUnlimitedWAL(ctx)
-	report(tablestatus.UnprotectedMigrations, describeUnprotected(p.triggerObstacle))
-	report(tablestatus.UnlimitedWAL, unlimited)
-	report(tablestatus.InheritedRows, describeInherited(p.chooseSynced(all)))
+	chosen := p.chooseSynced(all)
+	p.report(tablestatus.UnprotectedMigrations, describeUnprotected(p.triggerObstacle, chosen, p.version))
+	p.report(tablestatus.InheritedRows, describeInherited(chosen))
 	return err
 }
 
@@ -149,7 +151,7 @@ func (p *publisher) describeFailures() string {
 	return core.Abridge(texts, ": the connector keeps trying")
 }
 
-// publishChosen works for about a second at most.
+// publishChosen works for about a second at most. Tables that refuse writes come first.
 func (p *publisher) publishChosen(ctx context.Context, all []*catalogTable) (hasAltered bool, err error) {
 	wanted, pending := map[uint32]bool{}, map[uint32]bool{}
 	for _, t := range p.chooseSynced(all) {
@@ -174,9 +176,13 @@ func (p *publisher) publishChosen(ctx context.Context, all []*catalogTable) (has
 		}
 	}
 	maps.DeleteFunc(p.failures, func(oid uint32, _ publishFailure) bool { return !pending[oid] })
-	slices.SortStableFunc(due, func(a, b *catalogTable) int {
-		return p.failures[a.OID].count - p.failures[b.OID].count
-	})
+	rank := func(t *catalogTable) int {
+		if t.refusesWrites() {
+			return -1
+		}
+		return p.failures[t.OID].count
+	}
+	slices.SortStableFunc(due, func(a, b *catalogTable) int { return rank(a) - rank(b) })
 	for end := time.Now().Add(time.Second); len(due) > 0 && time.Now().Before(end); due = due[1:] {
 		t, count := due[0], p.failures[due[0].OID].count
 		if returning[t.OID] {

@@ -185,7 +185,10 @@ func testSyncWithoutSuperuser(r *syncRig) {
 		CREATE TABLE u (LIKE t INCLUDING ALL); ALTER TABLE t OWNER TO keeper; ALTER TABLE u OWNER TO keeper`)
 	r.start("database.user=keeper")
 	r.awaitEqual()
-	r.contains(r.detail(tablestatus.UnprotectedMigrations), "begin such a migration with ALTER TABLE")
+	r.contains(r.detail(tablestatus.UnprotectedMigrations), "FULL before you drop the key of public.t, public.u")
+	facts, err := inspect(r.Context(), r.task())
+	r.must(err)
+	r.contains(facts["while stopped"], "give it REPLICA IDENTITY FULL first")
 	r.exec("ALTER TABLE t REPLICA IDENTITY FULL, DROP CONSTRAINT t_pkey; UPDATE t SET id = 1",
 		"ALTER TABLE u DROP CONSTRAINT u_pkey")
 	r.awaitText("ff", r.identities)
@@ -197,6 +200,45 @@ func testSyncWithoutSuperuser(r *syncRig) {
 	r.stop()
 	r.must(remove(r.Context(), r.task()))
 	r.equal(r.identities(), "fd")
+}
+
+// testSyncOnceAsSuperuser follows the other advice. The trigger outlasts the user's right.
+func testSyncOnceAsSuperuser(r *syncRig) {
+	r.exec(plainTable, `CREATE USER promoted REPLICATION; GRANT CREATE ON DATABASE promoted TO promoted;
+		ALTER TABLE t OWNER TO promoted`)
+	r.start("database.user=promoted")
+	r.awaitEqual()
+	r.exec("ALTER ROLE promoted SUPERUSER")
+	r.start()
+	r.awaitValue("SELECT count(*) FROM pg_event_trigger", "2")
+	r.exec("ALTER ROLE promoted NOSUPERUSER")
+	r.stop()
+	r.exec("ALTER TABLE t DROP CONSTRAINT t_pkey", "UPDATE t SET id = -id", "ALTER TABLE t ADD PRIMARY KEY (a)")
+	r.start()
+	r.awaitEqual()
+	r.equal(fmt.Sprint(r.detail(tablestatus.UnprotectedMigrations)), "")
+	r.stop()
+	r.must(remove(r.Context(), r.task()))
+	r.equal(r.value("SELECT count(*) FROM pg_event_trigger"), "0")
+}
+
+// TestSyncBesideAnyStandby has a server that begins to take any client as its synchronous standby.
+func TestSyncBesideAnyStandby(t *testing.T) {
+	t.Parallel()
+	r := newSyncRig(t, servers.StartPostgres(t, "autovacuum=off", "synchronous_commit=local"), "standby")
+	r.exec(plainTable)
+	r.start()
+	r.awaitEqual()
+	r.exec("ALTER SYSTEM SET synchronous_standby_names = '*'", "SELECT pg_reload_conf()")
+	r.awaitText(standbyRisk, func() string { return fmt.Sprint(r.detail(tablestatus.SynchronousStandby)) })
+	r.contains(check(r.Context(), r.task("slot.name=another")), "commits could wait for the connector")
+	r.must(check(r.Context(), r.restartedTask()))
+	r.start()
+	r.exec("UPDATE t SET a = 'n'")
+	end := r.value("pg_current_wal_lsn()")
+	r.awaitEqual()
+	r.awaitValue("SELECT confirmed_flush_lsn >= '"+end+"' FROM pg_replication_slots", "true")
+	r.awaitValue("SELECT string_agg(sync_state, ' ') FROM pg_stat_replication", "async")
 }
 
 // TestSyncAddsNoLog is S13, and S14 for a server with a limit. The server has no other writers.
@@ -297,6 +339,8 @@ func TestGeneratedColumnsStayWritable(t *testing.T) {
 			table))
 	}
 	r.equal(r.value("SELECT string_agg(relname, ' ') FROM pg_class WHERE relreplident = 'f'"), "whole")
+	r.must(remove(r.Context(), r.task()))
+	r.exec("DROP PUBLICATION theirs", "ALTER TABLE keyed DROP CONSTRAINT keyed_pkey; DELETE FROM keyed")
 }
 
 // TestSyncMigrationsOfPostgres18 runs while the source is stopped, so only the trigger can react.

@@ -35,7 +35,7 @@ func TestSyncSource(t *testing.T) {
 		"busy": testSyncBusyKeyless, "neighbors": testSyncBesidePublications, "subscriber": testSyncOfASubscriber,
 		"returned": testSyncReturnsIdentities, "together": testSyncsReturnIdentitiesTogether,
 		"owner": testSyncWithoutSuperuser, "keyed": testSyncKeyAddedWhileStopped, "unlogged": testSyncSetUnlogged,
-		"heirs": testSyncNamesInheritedRows,
+		"heirs": testSyncNamesInheritedRows, "promoted": testSyncOnceAsSuperuser,
 	} {
 		running.Go(func() error {
 			t.Run(name, func(t *testing.T) { run(newSyncRig(t, server, name)) })
@@ -85,6 +85,15 @@ func (r *syncRig) start(settings ...string) {
 		}})
 	r.must(err)
 	r.source = source
+}
+
+// restartedTask returns a task whose check finds the offset.
+func (r *syncRig) restartedTask() *connect.Task {
+	t := &connect.SourceTask{Task: *r.task(), Offsets: r.offsets}
+	t.FindPositions = func(_, _ string) map[string][]connect.Fields {
+		return map[string][]connect.Fields{"shop": {t.Position(connect.Fields{"server": "shop"})}}
+	}
+	return &t.Task
 }
 
 func (r *syncRig) step() {

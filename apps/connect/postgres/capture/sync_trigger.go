@@ -3,8 +3,10 @@ package capture
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
+	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/postgres"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
@@ -13,6 +15,11 @@ import (
 // table that has lost its key, and of a table with FULL that has gained a virtual column. The next
 // statement of the same migration would fail before a sync can react, so an event trigger takes
 // such a table out of the publication. That ends its generation like any other removal.
+//
+// A user who may not create event triggers has no equivalent. The server checks the identity before
+// any table trigger fires, and nothing but a table's own removal cascades to its publications. FULL
+// for all tables would trade this fault for others, and multiply the WAL. So the status names the
+// tables at risk.
 
 // triggerSQL is the body of the trigger's function, for a publication and a ledger. After a
 // statement it alters only tables that the migration has locked. Its errors become warnings.
@@ -111,18 +118,36 @@ func (d *database) installTrigger(ctx context.Context) (obstacle string, err err
 	case "":
 		return "", err
 	case noPrivilege:
-		return "only a superuser can create the sync's event trigger", nil
+		return "the user may not create event triggers", nil
 	}
 	return "the event trigger cannot be created (" + text.Escape(err.Error()) + ")", nil
 }
 
-// describeUnprotected returns the status for an obstacle of [database.installTrigger].
-func describeUnprotected(obstacle string) string {
-	if obstacle == "" {
+// describeUnprotected returns the status for an obstacle of [database.installTrigger]. The names
+// come last, since the status cuts a long text.
+func describeUnprotected(obstacle string, chosen []*catalogTable, version int) string {
+	var keyed, whole, risks []string
+	for _, t := range chosen {
+		stores := slices.DeleteFunc(t.tree(), func(p *catalogTable) bool { return !p.storesRows() })
+		if slices.ContainsFunc(stores, func(p *catalogTable) bool { return p.HasIdentityIndex }) {
+			keyed = append(keyed, t.String())
+		} else if version >= generatedVersion {
+			whole = append(whole, t.String())
+		}
+	}
+	if keyed != nil {
+		risks = append(risks, "run ALTER TABLE ... REPLICA IDENTITY FULL before you drop the key of "+
+			core.Abridge(keyed, ""))
+	}
+	if whole != nil {
+		risks = append(risks, "add no virtual column to "+core.Abridge(whole, ""))
+	}
+	if obstacle == "" || risks == nil {
 		return ""
 	}
-	return obstacle + ", so a table that loses its key refuses updates and deletes until the sync notices: " +
-		"begin such a migration with ALTER TABLE ... REPLICA IDENTITY FULL"
+	return obstacle + ", so a migration can make a table refuse updates and deletes until a running sync notices: " +
+		"let the sync create its trigger as a superuser or your provider's administrator, or else " +
+		strings.Join(risks, ", and ")
 }
 
 // dropTrigger writes nothing without a trigger, since an ordinary connector can read a standby.
