@@ -26,12 +26,12 @@ func (r *stream) numberEvents(from int, lsn pglogrepl.LSN) {
 }
 
 // endTransaction adds the END of a transaction that has had events.
-func (r *stream) endTransaction(end pglogrepl.LSN) {
-	if r.transaction.commit < r.at.LSN {
+func (r *stream) endTransaction(c *commit) {
+	if c.isDelivered {
 		return
 	}
 	if r.boundaries != nil && len(r.at.Events) > 0 {
-		r.events.Records = append(r.events.Records, r.boundary(end, r.at.Events))
+		r.events.Records = append(r.events.Records, r.boundary(c.end, r.at.Events))
 	}
 	r.at.Events = nil
 	r.at.Inherited = lastEvent{}

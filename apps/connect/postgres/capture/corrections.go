@@ -159,7 +159,7 @@ func (c *comparison) addMoved(ctx context.Context, r *stream, now *table, query 
 	}
 	source := r.sender.sourceValues(r.options.server.Database.Text, time.Now().Truncate(time.Microsecond),
 		int64(e.Next))
-	source[core.SourceSequence] = r.sequence(r.at.LSN)
+	source[core.SourceSequence] = r.receiver.sequence(r.at.LSN)
 	source[sourceLSN] = int64(r.at.LSN)
 	key, row := now.ownKey(), make([]cell, len(now.columns))
 	rows := r.db.conn.PgConn().ExecParams(ctx, query, nil, nil, nil, nil)

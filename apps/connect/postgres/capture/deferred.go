@@ -136,15 +136,13 @@ func (r *stream) release(ctx context.Context, t *table, old []cell, h holder, so
 }
 
 // replay notes the claims of a change that is in the topics already.
-func (r *stream) replay(ctx context.Context, kind byte, m *message) error {
-	if kind == 'T' {
+func (r *stream) replay(ctx context.Context, c *change) error {
+	if c.kind == 'T' {
 		return nil
 	}
-	t, err := r.table(ctx, uint32(m.number(4)))
-	if t == nil || t.uniqueness != uniqueAtCommit {
-		return err
+	t, err := r.table(ctx, c.table)
+	if t != nil {
+		r.transaction.claims.note(t, c.before, c.after)
 	}
-	before, after, err := r.readRows(t, m)
-	r.transaction.claims.note(t, before, after)
 	return err
 }

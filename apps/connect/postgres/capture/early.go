@@ -120,8 +120,8 @@ func (c *comparison) pollWriters(ctx context.Context, oid uint32) error {
 }
 
 // noteEarlyInsert keeps the insert of the latest event for the comparison, if it is an early one.
-func (c *comparison) noteEarlyInsert(ctx context.Context, r *stream, lsn pglogrepl.LSN, m message) error {
-	t := r.relations[uint32(m.number(4))].table
+func (c *comparison) noteEarlyInsert(ctx context.Context, r *stream, m *change) error {
+	t := r.relations[m.table].table
 	e, isEarly := r.at.Early[t.oid]
 	if isEarly && e.Until == 0 {
 		r.task.Report("new table", "waits for the open transactions that write to "+text.Escape(t.String()))
@@ -137,7 +137,7 @@ func (c *comparison) noteEarlyInsert(ctx context.Context, r *stream, lsn pglogre
 		}
 	}
 	if isEarly && (horizon{e.Next, e.Running}).has(r.transaction.id) {
-		insert := earlyInsert{t, slices.Clone(r.newRow), r.sourceAt(t, lsn), len(r.events.Records)}
+		insert := earlyInsert{t, slices.Clone(m.after), r.receiver.sourceAt(t, m.lsn), len(r.events.Records)}
 		c.inserts = append(c.inserts, insert)
 	}
 	return nil
@@ -174,7 +174,7 @@ func (c *comparison) endComparison(ctx context.Context, r *stream, oid uint32) e
 		c.forgetTable(oid)
 		return nil
 	}
-	if err := r.awaitVisible(ctx); err != nil {
+	if err := r.db.awaitVisible(ctx, r.transaction); err != nil {
 		return err
 	}
 	err := c.readPresent(ctx, oid, func(now *table, query string) error { return c.addMoved(ctx, r, now, query, e) })

@@ -28,7 +28,7 @@ const brokenHistory = "the database's log has other changes than those before th
 
 // beginProof returns where a stream starts. Until the proof ends, the position stays, and the slot
 // gets no confirmation: that would skip the changes that show the difference.
-func (r *stream) beginProof(s slot) pglogrepl.LSN {
+func (r *receiver) beginProof(s slot) pglogrepl.LSN {
 	h := &r.at.History
 	if h.Commit == 0 {
 		*h = history{Commit: r.at.LSN}
@@ -43,7 +43,7 @@ func (r *stream) beginProof(s slot) pglogrepl.LSN {
 }
 
 // provePlace takes the news that all commits before a place have been received.
-func (r *stream) provePlace(ctx context.Context, place pglogrepl.LSN) error {
+func (r *receiver) provePlace(ctx context.Context, place pglogrepl.LSN) error {
 	switch {
 	case r.feedback.isProven.Load():
 	case r.awaitsLast && place > r.at.History.Commit:
@@ -56,7 +56,7 @@ func (r *stream) provePlace(ctx context.Context, place pglogrepl.LSN) error {
 
 // proveChange takes a change of the current transaction, and reports whether the position is past
 // all of that transaction.
-func (r *stream) proveChange(ctx context.Context) (isPast bool, err error) {
+func (r *receiver) proveChange(ctx context.Context) (isPast bool, err error) {
 	t, h := &r.transaction, &r.at.History
 	if r.feedback.isProven.Load() {
 		*h = history{Commit: t.commit, XID: t.id, Micros: t.micros}
@@ -71,7 +71,7 @@ func (r *stream) proveChange(ctx context.Context) (isPast bool, err error) {
 }
 
 // breakHistory stores the gap in the offset, where the next task finds it.
-func (r *stream) breakHistory(ctx context.Context) error {
+func (r *receiver) breakHistory(ctx context.Context) error {
 	r.at.History.IsBroken = true
 	if err := r.sender.flush(ctx); err != nil {
 		return fmt.Errorf("%s: %w", brokenHistory, err)

@@ -1,6 +1,33 @@
 package capture
 
-import "time"
+import (
+	"sync/atomic"
+	"time"
+)
+
+// feedback decides what the slot may confirm. It outlasts each stream.
+type feedback struct {
+	// holdback belongs to the goroutine that sends the current stream's status.
+	holdback holdback
+	// isProven is set once the server's log is known to have the position's [history].
+	isProven atomic.Bool
+	// avoidsStandby is set if the server must not choose the stream as its synchronous standby.
+	avoidsStandby atomic.Bool
+}
+
+// confirm sends the status. A second status without a flushed position can follow it, which has two
+// effects. A server that shuts down then waits only until all is written, so a held slot does not
+// delay it. And the server chooses its synchronous standbys among the other clients.
+func (f *feedback) confirm(r *replication, durable uint64, delay time.Duration) error {
+	if !f.isProven.Load() {
+		durable = 0
+	}
+	due := f.holdback.pass(durable, time.Now(), delay)
+	if err := r.sendStatus(due, due); err != nil || (due == durable && !f.avoidsStandby.Load()) {
+		return err
+	}
+	return r.sendStatus(durable, 0)
+}
 
 // holdbackSteps bounds the positions that a holdback keeps.
 const holdbackSteps = 100

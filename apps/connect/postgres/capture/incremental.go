@@ -51,7 +51,7 @@ func (w *window) note(transaction uint32, t *table, before, after []cell) {
 // stepIncremental reads or writes a chunk if one is due. It runs between transactions.
 func (r *stream) stepIncremental(ctx context.Context) error {
 	q, w := &r.at.Requests, &r.window
-	if len(q.Incremental) == 0 || q.IsPaused || r.until != 0 || !r.feedback.isProven.Load() ||
+	if len(q.Incremental) == 0 || q.IsPaused || r.receiver.until != 0 || !r.receiver.feedback.isProven.Load() ||
 		time.Now().Before(w.retryAt) {
 		return nil
 	}
@@ -66,7 +66,7 @@ func (r *stream) stepIncremental(ctx context.Context) error {
 	r.addChunk()
 	err := r.sender.flush(ctx)
 	w.retryAt = time.Now().Add(linger) // the stream's turn
-	r.wait(linger)
+	r.receiver.wait(linger)
 	return err
 }
 
@@ -138,7 +138,7 @@ func (r *stream) addChunk() {
 	values := r.sender.sourceValues(r.options.server.Database.Text, time.Now().Truncate(time.Microsecond), 0)
 	values[core.SourceSnapshot] = "incremental"
 	values[sourceTransaction] = nil
-	values[core.SourceSequence] = r.sequence(r.at.LSN)
+	values[core.SourceSequence] = r.receiver.sequence(r.at.LSN)
 	w.rows += r.events.AddChunk(&c.Chunk, r.sender.newSource(c.table, &values))
 	q.Border = c.border
 	q.End = c.end

@@ -2,10 +2,7 @@ package capture
 
 import (
 	"context"
-	"strings"
 	"time"
-
-	"github.com/jackc/pglogrepl"
 
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
@@ -39,40 +36,36 @@ func (d *database) newMessageFormat() *messageFormat {
 }
 
 // applyMessage handles a logical message. It does not count as a change, so that logical.messages
-// can be switched at any offset. Its LSN is that of its end.
-func (r *stream) applyMessage(ctx context.Context, m *message) error {
-	isTransactional, lsn := m.number(1) == 1, pglogrepl.LSN(m.number(8))
-	prefix := m.bytes(strings.IndexByte(m.rest, 0))
-	m.bytes(1)
-	content := m.bytes(int(m.number(4)))
-	switch t, from := &r.transaction, len(r.events.Records); {
-	case m.isShort || r.messages == nil:
+// can be switched at any offset.
+func (r *stream) applyMessage(ctx context.Context, m *logicalMessage) error {
+	switch t, from := r.transaction, len(r.events.Records); {
+	case r.messages == nil:
 		return errMalformed
-	case !isTransactional:
-		if err := r.provePlace(ctx, lsn); err != nil {
+	case !m.isTransactional:
+		if err := r.receiver.provePlace(ctx, m.lsn); err != nil {
 			return err
 		}
-		if lsn > r.at.LSN && (r.until == 0 || lsn <= r.until) {
+		if until := r.receiver.until; m.lsn > r.at.LSN && (until == 0 || m.lsn <= until) {
 			t.source = r.sender.sourceValues(r.options.server.Database.Text, time.Now(), 0)
 			t.source[sourceTransaction] = nil
-			r.addMessage(prefix, content, lsn)
+			r.addMessage(m)
 		}
-		return r.advance(ctx, lsn)
-	case t.commit >= r.at.LSN && lsn > max(t.message, t.inherited.LSN):
-		r.addMessage(prefix, content, lsn)
-		r.numberEvents(from, lsn)
-		t.message = lsn
-		r.notePlace()
+		return r.receiver.advance(ctx, m.lsn)
+	case t.commit >= r.at.LSN && m.lsn > max(t.message, t.inherited.LSN):
+		r.addMessage(m)
+		r.numberEvents(from, m.lsn)
+		t.message = m.lsn
+		r.at.notePlace(t)
 	}
 	return nil
 }
 
-func (r *stream) addMessage(prefix, text string, lsn pglogrepl.LSN) {
-	if f := r.messages; r.options.prefixes.Allows(prefix) {
-		content, _ := f.content.Decode(text)
+func (r *stream) addMessage(m *logicalMessage) {
+	if f := r.messages; r.options.prefixes.Allows(m.prefix) {
+		content, _ := f.content.Decode(m.content)
 		r.events.Records = append(r.events.Records,
-			connect.Record{Topic: r.options.Prefix + ".message", Key: core.StructData(f.key, prefix),
-				Value: core.StructData(f.value, cdc.Message, time.Now().UnixMilli(), r.sourceAt(f.origin, lsn), nil,
-					core.StructData(f.block, prefix, content).Value)})
+			connect.Record{Topic: r.options.Prefix + ".message", Key: core.StructData(f.key, m.prefix),
+				Value: core.StructData(f.value, cdc.Message, time.Now().UnixMilli(),
+					r.receiver.sourceAt(f.origin, m.lsn), nil, core.StructData(f.block, m.prefix, content).Value)})
 	}
 }

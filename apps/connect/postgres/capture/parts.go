@@ -80,13 +80,13 @@ func (s *tableState) compareParts(old known, t *listed) {
 
 // followPart reports a partition that has changes and is gone before a listing shows it. Before its
 // first change, pgoutput describes its table and then itself.
-func (r *stream) followPart(ctx context.Context, t *table) error {
+func (r *stream) followPart(ctx context.Context, t *table, described uint32) error {
 	isListed := func() bool {
-		p := r.tables.remembered.all[r.described]
+		p := r.tables.remembered.all[described]
 		table := r.tables.remembered.all[t.oid]
 		return table == nil || p != nil && slices.Contains(p.names, table.String())
 	}
-	if r.described == 0 || r.described == t.oid || isListed() {
+	if described == 0 || described == t.oid || isListed() {
 		return nil
 	}
 	err := r.awaitListing(ctx)

@@ -84,6 +84,13 @@ type position struct {
 	encoded struct{ tables, known, layouts, guards encodedField }
 }
 
+// notePlace moves the position to the latest event of a transaction.
+func (p *position) notePlace(t *transaction) {
+	p.Commit = t.commit
+	p.Changes = max(t.changes, t.skip)
+	p.Message = t.message
+}
+
 // encodedField keeps the JSON of a map or pointer whose content never changes.
 type encodedField struct {
 	value reflect.Value

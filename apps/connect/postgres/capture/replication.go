@@ -13,7 +13,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/postgres"
 )
 
@@ -114,43 +113,4 @@ func (r *replication) sendStatus(written, confirmed uint64) error {
 		_, err = r.conn.Conn().Write(message)
 	}
 	return err
-}
-
-// message is the unread rest of one of pgoutput's messages.
-type message struct {
-	rest string
-	// isShort is set once a read has passed the end.
-	isShort bool
-}
-
-func (m *message) bytes(n int) string {
-	if n < 0 || n > len(m.rest) {
-		m.isShort = true
-		return ""
-	}
-	bytes := m.rest[:n]
-	m.rest = m.rest[n:]
-	return bytes
-}
-
-// number reads an unsigned one of some bytes.
-func (m *message) number(size int) (n uint64) {
-	bytes := m.bytes(size)
-	for i := range len(bytes) {
-		n = n<<8 | uint64(bytes[i])
-	}
-	return n
-}
-
-// row reads a row into a buffer.
-func (m *message) row(buffer []cell) []cell {
-	buffer = buffer[:0]
-	for range m.number(2) {
-		c := cell{Kind: byte(m.number(1))}
-		if c.Kind == core.TextCell {
-			c.Text = m.bytes(int(m.number(4)))
-		}
-		buffer = append(buffer, c)
-	}
-	return buffer
 }

@@ -13,12 +13,11 @@ import (
 
 // receiveSignal obeys an insert if it is one into the signal table. A wrong signal is only
 // reported, since a task that failed at it could never pass it.
-func (r *stream) receiveSignal(ctx context.Context, insert message) error {
-	if found := r.relations[uint32(insert.number(4))]; found == nil || !found.hasSignals {
+func (r *stream) receiveSignal(ctx context.Context, insert *change) error {
+	if !r.relations[insert.table].hasSignals {
 		return nil
 	}
-	insert.bytes(1)
-	row := insert.row(nil)
+	row := insert.after
 	if len(row) < 3 {
 		r.tables.rejectSignal("all signals", "the signal table needs the columns id, type and data, in this order")
 		return nil

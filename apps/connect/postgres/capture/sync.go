@@ -19,30 +19,29 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// syncer is the source with table.sync. One goroutine alternates between the stream and chunks of
-// rows, and another keeps the tables published. Three rules keep a generation equal to its table:
-//
-//   - It has every change that the snapshot of its beginning has not seen.
-//   - Rows are read in snapshots that see all commits streamed so far, so changes replay over them.
-//   - It has the catalog's latest columns. A change that cannot be mapped to them ends it.
+// syncer is the source with table.sync. It runs the queries whose results its [generations] judge.
+// One goroutine alternates between the stream and chunks of rows, and another keeps the tables
+// published.
 type syncer struct {
-	// stream has the session, the position and its proof. Its handling of tables is unused.
-	*stream
-	feed *core.Feed
-	sync *core.Sync
+	generations
+	task   *connect.SourceTask
+	db     *database
+	events *core.Events
+	feed   *core.Feed
+	// at is the position after the records so far.
+	at *position
 
-	// followed has the chosen tables by name, and byStore by the OIDs that their changes have.
-	followed map[*core.SyncedTable]*followed
-	byStore  map[uint32]*followed
-	bindings map[uint32]*binding
+	// sender and feedback belong to the current slot, and receiver to its current session.
+	sender   *sender
+	feedback *feedback
+	receiver *receiver
+	flushed  lastBatch
+
 	// lookups has the keys whose rows must be read before the position is stored.
 	lookups map[*followed]lookupKeys
 	cursors map[*followed]*heldCursor
 	// needsSurvey is set if the catalog has changed since the last survey.
 	needsSurvey atomic.Bool
-	// serverStart is the time at which the server has started.
-	serverStart string
-	row         []cell
 }
 
 // syncPosition is the part of a position that only table.sync has.
@@ -63,9 +62,7 @@ func openSync(ctx context.Context, t *connect.SourceTask, o *options) (_ connect
 			return nil, err
 		}
 	}
-	s := &syncer{followed: map[*core.SyncedTable]*followed{}, lookups: map[*followed]lookupKeys{},
-		cursors: map[*followed]*heldCursor{}}
-	s.sync, err = core.NewSync(t, events, tablesync.Postgres)
+	synced, err := core.NewSync(t, events, tablesync.Postgres)
 	if err != nil {
 		return nil, err
 	}
@@ -73,10 +70,8 @@ func openSync(ctx context.Context, t *connect.SourceTask, o *options) (_ connect
 	if err != nil {
 		return nil, err
 	}
-	s.feed = core.NewFeed(ctx)
-	tables := &tableState{publication: &publication{name: o.syncPublication()}}
-	s.stream = &stream{options: o, task: t, db: db, events: events, at: at, tables: tables,
-		sender: &sender{options: o, events: events, feed: s.feed, at: at, tables: tables}}
+	s := &syncer{generations: newGenerations(o, synced), task: t, db: db, events: events, feed: core.NewFeed(ctx),
+		at: at, lookups: map[*followed]lookupKeys{}, cursors: map[*followed]*heldCursor{}}
 	s.feed.Spawn(func() error { return s.sync.ReadRequests(s.feed.Life) })
 	s.feed.Spawn(func() error { return s.runSlots(s.feed.Life) })
 	return s, nil
@@ -112,6 +107,7 @@ func (s *syncer) runSlots(ctx context.Context) error {
 	if err := s.db.scan(ctx, "SELECT pg_postmaster_start_time()::text", nil, &s.serverStart); err != nil {
 		return err
 	}
+	s.beginSlot()
 	for failure := error(nil); ; delay.For(ctx, idleTick) {
 		gap, err := s.findGap(ctx)
 		if err != nil || (failure != nil && gap == "") {
@@ -124,11 +120,18 @@ func (s *syncer) runSlots(ctx context.Context) error {
 		}
 		both, life := errgroup.WithContext(ctx)
 		revision := s.at.Sync.Revision
-		s.feedback = &feedback{}
 		both.Go(func() error { return s.watchCatalog(life, revision) })
 		both.Go(func() error { return s.followSlot(ctx, life) })
 		failure = both.Wait()
 	}
+}
+
+// beginSlot takes the position as durable. Batches of an earlier slot may still commit, and must
+// not move this slot.
+func (s *syncer) beginSlot() {
+	s.feedback = &feedback{}
+	s.sender = &sender{options: s.options, events: s.events, feed: s.feed, at: s.at}
+	s.sender.confirmed.Store(uint64(s.at.LSN))
 }
 
 var errRepublished = errors.New("the publication was changed or dropped")
@@ -142,15 +145,19 @@ func (s *syncer) findGap(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if s.at.Sync.Revision == "" {
-		return "the offset was not stored with table.sync", nil
-	}
 	revision, err := s.db.readRevision(ctx)
-	gap := s.db.gap(s.at, state, &publication{})
-	if gap == "" && revision != s.at.Sync.Revision {
-		gap = errRepublished.Error()
+	return s.db.syncGap(s.at, state, revision), err
+}
+
+// syncGap is [database.gap] for a sync whose publication has a revision. It runs no query.
+func (d *database) syncGap(at *position, state slot, revision string) string {
+	if at.Sync.Revision == "" {
+		return "the offset was not stored with table.sync"
 	}
-	return gap, err
+	if gap := d.gap(at, state, &publication{}); gap != "" || revision == at.Sync.Revision {
+		return gap
+	}
+	return errRepublished.Error()
 }
 
 // readOwnSlot returns an error if the slot may belong to another reader, since a sync drops it.
@@ -174,12 +181,7 @@ func (d *database) readOwnSlot(ctx context.Context, hasOffset bool) (slot, error
 // replaceSlot ends all generations. The publication gets its new revision first, so the gap
 // outlasts a crash, and pgoutput finds the publication at each change.
 func (s *syncer) replaceSlot(ctx context.Context, gap string) error {
-	for _, t := range s.sync.Tables() {
-		if t.TakesEvents() {
-			s.sync.Outdate(t, gap)
-		}
-	}
-	clear(s.followed)
+	s.outdateAll(gap)
 	clear(s.lookups)
 	if s.at.LSN != 0 {
 		if err := s.sendBatch(ctx); err != nil {
@@ -207,21 +209,16 @@ func (s *syncer) replaceSlot(ctx context.Context, gap string) error {
 	next := position{LSN: lsn, Database: s.db.identity, Slot: s.options.slot, Sync: syncPosition{Revision: revision}}
 	next.inheritGuards(s.at)
 	*s.at = next
-	// Batches of the old slot may still commit, and must not move the new slot.
-	s.sender = &sender{options: s.options, events: s.events, feed: s.feed, at: s.at, tables: s.tables}
+	s.beginSlot()
 	return nil
 }
 
 // followSlot runs until life ends. Queries get ctx, since a canceled query ends its session.
 func (s *syncer) followSlot(ctx, life context.Context) error {
-	s.transaction = transaction{}
-	s.bindings = map[uint32]*binding{}
-	s.sender.confirmed.Store(uint64(s.at.LSN))
-	if err := s.open(ctx); err != nil {
+	if err := s.openReceiver(ctx); err != nil {
 		return err
 	}
-	defer s.session.close()
-	defer s.keepAlive(ctx)()
+	defer s.receiver.close()
 	s.needsSurvey.Store(true)
 	for life.Err() == nil {
 		began := time.Now()
@@ -230,15 +227,20 @@ func (s *syncer) followSlot(ctx, life context.Context) error {
 			return err
 		}
 		if err := s.streamTurn(ctx, hasRead, time.Since(began)); err != nil {
-			return fmt.Errorf("the stream of the slot %s has ended: %w", s.options.slot, withRemedy(err))
+			return s.receiver.explain(err)
 		}
 	}
 	return context.Cause(life)
 }
 
+func (s *syncer) openReceiver(ctx context.Context) error {
+	s.receiver = newReceiver(s.sender, s.feedback)
+	return s.receiver.open(ctx, s.db, &publication{name: s.options.syncPublication()}, false)
+}
+
 // tendTables does the work between two turns of the stream, and reports whether it has read rows.
 func (s *syncer) tendTables(ctx context.Context) (hasRead bool, err error) {
-	if s.needsSurvey.Swap(false) {
+	if isRetryDue := s.takeRetries(time.Now()); s.needsSurvey.Swap(false) || isRetryDue {
 		if err := s.survey(ctx); err != nil {
 			return false, err
 		}
@@ -262,7 +264,6 @@ func (s *syncer) sendBatch(ctx context.Context) error {
 			return err
 		}
 	}
-	s.flushed = s.at.LSN
-	s.flushedAt = time.Now()
+	s.flushed = lastBatch{s.at.LSN, time.Now()}
 	return s.sender.flush(ctx)
 }

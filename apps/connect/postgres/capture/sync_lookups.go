@@ -33,13 +33,12 @@ func (s *syncer) planLookup(f *followed, row []cell) {
 	}
 }
 
-// lookUpRows adds the present rows of the planned keys. A table that stays locked gets a new
-// generation instead, so that the other tables go on.
+// lookUpRows adds the present rows of the planned keys.
 func (s *syncer) lookUpRows(ctx context.Context) error {
 	if len(s.lookups) == 0 {
 		return nil
 	}
-	end := time.Now().Add(2 * time.Second)
+	began := time.Now()
 	for f, keys := range s.lookups {
 		for f.TakesEvents() {
 			err := s.containFailure(ctx, f, s.inSnapshot(ctx, f, func() error { return s.addRowsOf(ctx, f, keys) }))
@@ -49,9 +48,7 @@ func (s *syncer) lookUpRows(ctx context.Context) error {
 			if err != errBusy {
 				return err
 			}
-			if time.Now().After(end) && f.TakesEvents() {
-				s.sync.Outdate(f.SyncedTable, "it was locked when its changed rows had to be read")
-			}
+			s.noteLockedLookup(f, time.Since(began))
 			delay.For(ctx, linger)
 		}
 	}

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pglogrepl"
-
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/postgres"
 	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
@@ -28,76 +26,32 @@ const (
 // errBusy ends an attempt to read a table that is locked, or whose changes are not visible yet.
 var errBusy = errors.New("the table cannot be read now")
 
-// syncBorder is the stored place in a reading.
-type syncBorder struct {
-	// Last is the key of the last row so far, or nil.
-	Last []string `json:"last,omitempty"`
-	// End is 0 until all rows are read, and then after all commits that they have seen.
-	End         pglogrepl.LSN `json:"end,omitempty"`
-	ServerStart string        `json:"server_start"`
-	// IsOvertaken is set after a change that a table without a key cannot take. The reading still
-	// ends, without further changes, since a busy table would otherwise never get a copy.
-	IsOvertaken bool `json:"overtaken,omitempty"`
-}
-
 // readNext ends the readings that the stream has passed, and reads a chunk of the next table.
 func (s *syncer) readNext(ctx context.Context) (hasRead bool, err error) {
 	if err := s.closeCursors(ctx); err != nil {
 		return false, err
 	}
-	var next *followed
-	for _, t := range s.sync.Due() {
-		switch f := s.followed[t]; {
-		case t.Phase == tablestatus.Reading && f.border.End != 0:
-			if s.at.LSN >= f.border.End {
-				return true, s.endReading(ctx, f)
-			}
-		case t.Phase == tablestatus.Waiting && slices.ContainsFunc(f.entry.tree(), (*catalogTable).needsPublishing):
-		case next == nil || f.turnAt.Before(next.turnAt):
-			next = f
-		}
-	}
-	if next == nil || time.Now().Before(next.turnAt) {
+	switch f, isComplete := s.nextReading(s.at.LSN, time.Now()); {
+	case f == nil:
 		return false, nil
-	}
-	next.turnAt = time.Now()
-	err = s.containFailure(ctx, next, s.addChunk(ctx, next))
-	if err == errBusy {
-		next.turnAt = time.Now().Add(idleTick)
-		err = nil
-	}
-	return true, err
-}
-
-func (s *syncer) endReading(ctx context.Context, f *followed) error {
-	if err := s.verify(ctx, f); err != nil || !f.TakesEvents() {
-		return err
-	}
-	s.sync.End(f.SyncedTable)
-	if f.border.IsOvertaken {
-		s.outdateKeyless(f)
-	}
-	return nil
-}
-
-// outdateKeyless handles a change that does not show the key of its row.
-func (s *syncer) outdateKeyless(f *followed) {
-	if f.Phase != tablestatus.Reading {
-		cause := "it has changed, and has no key"
-		if f.table.Key != nil {
-			cause = "it has changed, and its replica identity or a partition's lacks a part of its key"
+	case isComplete:
+		if err := s.verify(ctx, f); err != nil {
+			return true, err
 		}
-		s.sync.Outdate(f.SyncedTable, cause)
-		return
+		s.endReading(f)
+	default:
+		if err := s.containFailure(ctx, f, s.addChunk(ctx, f)); err != errBusy {
+			return true, err
+		}
+		f.turnAt = time.Now().Add(idleTick)
 	}
-	f.border.IsOvertaken = true
-	s.sync.Remember(f.SyncedTable, f.Facts, encodeState(f.border))
+	return true, nil
 }
 
 // containFailure stops a table whose rows the server refuses. It returns errBusy if another attempt
 // may succeed soon.
 func (s *syncer) containFailure(ctx context.Context, f *followed, err error) error {
-	const retryInterval, deadlock = 15 * time.Second, "40P01"
+	const deadlock = "40P01"
 	state, entry := postgres.SQLState(err), f.entry
 	switch {
 	case state == lockTimeout || state == deadlock:
@@ -108,13 +62,9 @@ func (s *syncer) containFailure(ctx context.Context, f *followed, err error) err
 	if err := s.survey(ctx); err != nil {
 		return err
 	}
-	isMigrated := err == errStale || state == undefinedTable || f.entry != entry
-	if isMigrated || f.Phase == tablestatus.Stopped || f.Phase == tablestatus.Dropped {
+	if !s.stopUnreadable(f, entry, err, time.Now()) {
 		return errBusy
 	}
-	s.sync.Stop(f.SyncedTable, "it cannot be read: "+withRemedy(err).Error())
-	f.retryAt = time.Now().Add(retryInterval)
-	time.AfterFunc(retryInterval, func() { s.needsSurvey.Store(true) })
 	return nil
 }
 
@@ -165,14 +115,7 @@ func (s *syncer) beginGeneration(ctx context.Context, f *followed) error {
 			return err
 		}
 	}
-	masks := f.facts.Masks
-	f.facts = s.options.factsOf(f.entry, nil)
-	f.facts.Masks = masks
-	f.facts.Base = syncBase{f.verified.next, f.verified.running, end}
-	f.border = syncBorder{ServerStart: s.serverStart}
-	f.limit = 0
-	s.sync.Begin(f.SyncedTable, f.shape, int64(plans[0].Plan.Rows))
-	s.sync.Remember(f.SyncedTable, encodeState(f.facts), encodeState(f.border))
+	s.beginReading(f, end, int64(plans[0].Plan.Rows))
 	return nil
 }
 

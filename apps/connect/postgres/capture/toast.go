@@ -138,25 +138,25 @@ func (r *stream) lookUp(ctx context.Context, t *table, key []int, row []cell, re
 		names = append(names, quote(t.columns[i].Name))
 		values = append(values, row[i].Text)
 	}
-	if err := r.awaitVisible(ctx); err != nil {
+	if err := r.db.awaitVisible(ctx, r.transaction); err != nil {
 		return nil, err
 	}
 	return r.db.texts(ctx, fmt.Sprintf("SELECT %s FROM %s WHERE (%s) = (%s) AND (%s) LIMIT 1", results, current.from(),
 		strings.Join(names, ", "), castParameters(t, key, 1), cmp.Or(current.rowFilter, "true")), values)
 }
 
-// awaitVisible waits until other sessions see the transaction. Its commit is in the log before
+// awaitVisible waits until other sessions see a transaction. Its commit is in the log before
 // that, and for long if it waits for a synchronous standby.
-func (r *stream) awaitVisible(ctx context.Context) error {
+func (d *database) awaitVisible(ctx context.Context, t *transaction) error {
 	for end := time.Now().Add(queryTimeout); ; {
-		if !r.transaction.isVisible {
-			err := r.db.scan(ctx, `SELECT NOT EXISTS (SELECT FROM pg_locks WHERE transactionid::text = $1 AND mode = 'ExclusiveLock')`,
-				[]any{strconv.FormatUint(uint64(r.transaction.id), 10)}, &r.transaction.isVisible)
+		if !t.isVisible {
+			err := d.scan(ctx, `SELECT NOT EXISTS (SELECT FROM pg_locks WHERE transactionid::text = $1 AND mode = 'ExclusiveLock')`,
+				[]any{strconv.FormatUint(uint64(t.id), 10)}, &t.isVisible)
 			if err != nil {
 				return err
 			}
 		}
-		if r.transaction.isVisible {
+		if t.isVisible {
 			return nil
 		}
 		if time.Now().After(end) {
