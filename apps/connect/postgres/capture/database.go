@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/troupe-broker/troupe/apps/connect/postgres"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -18,6 +19,9 @@ const queryTimeout = 30 * time.Second
 
 // generatedVersion is the first that can publish generated columns, and demands it for an identity.
 const generatedVersion = 180000
+
+// rawTextSQL makes a session send texts as they are stored.
+const rawTextSQL = "SET client_encoding = 'SQL_ASCII'"
 
 // Codes of PostgreSQL's errors.
 const (
@@ -38,6 +42,8 @@ type database struct {
 	version int
 	// moneyScale is the number of decimal places in the text of money.
 	moneyScale int
+	// isRaw is set if the server does not check the encoding of the texts that it sends.
+	isRaw bool
 	// types has those of pg_catalog that were needed so far.
 	types map[uint32]*dataType
 }
@@ -64,6 +70,10 @@ func (o *options) connect(ctx context.Context, application string) (*database, e
 	if err == nil {
 		err = d.scan(ctx, `SELECT system_identifier || '/' || d.oid FROM pg_control_system(), pg_database d WHERE datname = current_database()`,
 			nil, &d.identity)
+	}
+	d.isRaw = tablesync.IsOn(o.Config) && conn.PgConn().ParameterStatus("server_encoding") == "SQL_ASCII"
+	if err == nil && d.isRaw {
+		err = d.exec(ctx, rawTextSQL)
 	}
 	if err != nil {
 		d.close()
@@ -156,14 +166,20 @@ func (d *database) dataType(ctx context.Context, oid uint32) (*dataType, error) 
 
 func quote(parts ...string) string { return pgx.Identifier(parts).Sanitize() }
 
+// isUntranslatable reports whether the server has failed to convert a text to UTF-8.
+func isUntranslatable(err error) bool {
+	const invalidBytes, noEquivalent = "22021", "22P05"
+	state := postgres.SQLState(err)
+	return state == invalidBytes || state == noEquivalent
+}
+
 // withRemedy adds what the user can do to an error of reading rows.
 func withRemedy(err error) error {
-	const invalidBytes, untranslatable = "22021", "22P05"
 	switch refusal, isServers := errors.AsType[*pgconn.PgError](err); {
 	case !isServers:
 	case refusal.Routine == "check_enable_rls":
 		return fmt.Errorf("row-level security could hide rows: give the user BYPASSRLS, or exclude the table: %w", err)
-	case refusal.Code == invalidBytes, refusal.Code == untranslatable:
+	case isUntranslatable(err):
 		return fmt.Errorf("a text is no UTF-8: correct it, and reset the offsets if a change has it: %w", err)
 	}
 	return err

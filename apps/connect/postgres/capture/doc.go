@@ -200,7 +200,7 @@
 //     status reports. Name your standbys instead.
 //   - Two tables that map to the same topic name fail the task until you exclude one.
 //   - Text that cannot be converted to UTF-8, as in a SQL_ASCII database, fails the task even with
-//     errors.tolerance=all.
+//     errors.tolerance=all. With table.sync, it stops only its table.
 //   - A "numeric" key that is NaN or infinite needs another key schema, which a registry can refuse
 //     for Avro and JSON Schema.
 //   - A partitioned table under its own name needs a primary key for updates and deletes. Each

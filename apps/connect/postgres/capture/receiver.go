@@ -43,6 +43,8 @@ type receiver struct {
 	feedback *feedback
 	// until is the position at which the messages end, or 0.
 	until pglogrepl.LSN
+	// isRaw is set if texts arrive in the server's encoding, and unchecked.
+	isRaw bool
 
 	session *replication
 	// stopStatus ends the goroutine that sends the status, after a last status.
@@ -83,6 +85,14 @@ type transaction struct {
 	claims    claims
 }
 
+// decodingError is an error of the server within the transaction that commits at a place.
+type decodingError struct {
+	error
+	commit pglogrepl.LSN
+}
+
+func (e *decodingError) Unwrap() error { return e.error }
+
 func newReceiver(s *sender, f *feedback) *receiver {
 	return &receiver{options: s.options, events: s.events, at: s.at, sender: s, feedback: f, widths: map[uint32]int{}}
 }
@@ -101,6 +111,9 @@ func (r *receiver) open(ctx context.Context, db *database, p *publication, hasMe
 		if err == nil {
 			state, err = db.readSlot(ctx)
 		}
+	}
+	if err == nil && r.isRaw {
+		err = r.session.conn.Exec(ctx, rawTextSQL).Close()
 	}
 	if err == nil {
 		err = r.session.start(ctx, r.options.slot, r.beginProof(state), p, hasMessages)
@@ -162,6 +175,9 @@ func (r *receiver) receive(ctx context.Context) iter.Seq2[message, error] {
 				m, err = r.decode(ctx, received.Data)
 			case *pgproto3.ErrorResponse:
 				err = pgconn.ErrorResponseToPgError(received)
+				if r.isInTransaction() {
+					err = &decodingError{err, r.transaction.commit}
+				}
 			case *pgproto3.CopyDone, *pgproto3.CommandComplete:
 				err = errors.New("the server shuts down")
 			case nil:

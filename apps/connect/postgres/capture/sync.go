@@ -110,6 +110,7 @@ func (s *syncer) runSlots(ctx context.Context) error {
 	s.beginSlot()
 	for failure := error(nil); ; delay.For(ctx, idleTick) {
 		gap, err := s.findGap(ctx)
+		gap = cmp.Or(gap, describeUndecodable(failure))
 		if err != nil || (failure != nil && gap == "") {
 			return cmp.Or(failure, err)
 		}
@@ -215,11 +216,23 @@ func (s *syncer) replaceSlot(ctx context.Context, gap string) error {
 
 // followSlot runs until life ends. Queries get ctx, since a canceled query ends its session.
 func (s *syncer) followSlot(ctx, life context.Context) error {
-	if err := s.openReceiver(ctx); err != nil {
+	s.needsSurvey.Store(true)
+	for {
+		err := s.followSession(ctx, life)
+		if d, isOfDecoding := errors.AsType[*decodingError](err); isOfDecoding && isUntranslatable(d) {
+			err = s.passUntranslated(ctx, life, d.commit)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (s *syncer) followSession(ctx, life context.Context) error {
+	if err := s.openReceiver(ctx, false); err != nil {
 		return err
 	}
 	defer s.receiver.close()
-	s.needsSurvey.Store(true)
 	for life.Err() == nil {
 		began := time.Now()
 		hasRead, err := s.tendTables(ctx)
@@ -233,8 +246,10 @@ func (s *syncer) followSlot(ctx, life context.Context) error {
 	return context.Cause(life)
 }
 
-func (s *syncer) openReceiver(ctx context.Context) error {
+func (s *syncer) openReceiver(ctx context.Context, isUntranslated bool) error {
 	s.receiver = newReceiver(s.sender, s.feedback)
+	s.receiver.isRaw = s.db.isRaw || isUntranslated
+	s.isUntranslated = isUntranslated
 	return s.receiver.open(ctx, s.db, &publication{name: s.options.syncPublication()}, false)
 }
 

@@ -2,6 +2,7 @@ package capture
 
 import (
 	"slices"
+	"unicode/utf8"
 
 	"github.com/jackc/pglogrepl"
 
@@ -76,11 +77,17 @@ func (g *generations) judgeChange(t *transaction, c *change) rowChange {
 	}
 	before, after := b.arrange(c.before, &g.oldRow), b.arrange(c.after, &g.newRow)
 	needsLookup := b.needsLookup || (after != nil && f.table.lacksValues(after))
+	isGood := utf8.ValidString
+	if g.isUntranslated {
+		isGood = isASCII
+	}
 	switch {
 	case c.kind != 'I' && !b.hasOldKey, f.table.Key == nil && needsLookup:
 		g.outdateKeyless(f)
 	case f.table.lacksKey(before) || f.table.lacksKey(after):
 		g.sync.Outdate(f.SyncedTable, "a change has lacked a part of the key")
+	case f.table.findBadText(before, isGood) >= 0 || f.table.findBadText(after, isGood) >= 0:
+		g.sync.Outdate(f.SyncedTable, "a change has had a text that is not UTF-8")
 	case c.kind == 'U' && before == nil: // the key is unchanged
 		return rowChange{f, after, after, needsLookup}
 	default:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -96,6 +97,9 @@ func (o *options) syncObstacle(t *catalogTable) string {
 	user := quote(o.server.User.Text)
 	for _, p := range t.tree() {
 		switch {
+		case !utf8.ValidString(p.text):
+			return "a name, or the default of an added column, is not UTF-8: rename it, " +
+				"or correct the rows and run VACUUM FULL" + orLeave
 		case p.Kind == "f":
 			return fmt.Sprintf("its partition %s is a foreign table: detach it"+orLeave, p)
 		case !p.IsLogged && p.storesRows():

@@ -23,6 +23,8 @@ type generations struct {
 	sync    *core.Sync
 	// serverStart is the time at which the server has started.
 	serverStart string
+	// isUntranslated is set while the stream has texts in another encoding than UTF-8.
+	isUntranslated bool
 
 	// followed has the chosen tables by name, and byStore by the OIDs that their changes have.
 	followed map[*core.SyncedTable]*followed
@@ -136,7 +138,7 @@ func (g *generations) stopUnreadable(f *followed, tried *catalogTable, failure e
 	if isMigrated || f.Phase == tablestatus.Stopped || f.Phase == tablestatus.Dropped {
 		return false
 	}
-	g.sync.Stop(f.SyncedTable, "it cannot be read: "+withRemedy(failure).Error())
+	g.sync.Stop(f.SyncedTable, describeUnreadable(failure))
 	f.retryAt = now.Add(retryInterval)
 	g.retries = append(g.retries, f.retryAt)
 	return true

@@ -68,7 +68,7 @@ func (s *syncer) addRowsOf(ctx context.Context, f *followed, keys lookupKeys) er
 		query := fmt.Sprintf("%s WHERE (%s) IN (VALUES (%s))",
 			f.selectFields(), t.keyList(), strings.Join(tuples, "), ("))
 		rows, bytes, err := s.db.queryRows(ctx, query, slices.Concat(some...), math.MaxInt)
-		if err != nil {
+		if err := cmp.Or(err, t.checkTexts(rows)); err != nil {
 			return err
 		}
 		if len(rows) > 0 {

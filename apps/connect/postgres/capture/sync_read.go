@@ -14,6 +14,7 @@ import (
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/postgres"
 	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 )
 
 const (
@@ -48,15 +49,15 @@ func (s *syncer) readNext(ctx context.Context) (hasRead bool, err error) {
 	return true, nil
 }
 
-// containFailure stops a table whose rows the server refuses. It returns errBusy if another attempt
+// containFailure stops a table whose rows cannot be read. It returns errBusy if another attempt
 // may succeed soon.
 func (s *syncer) containFailure(ctx context.Context, f *followed, err error) error {
 	const deadlock = "40P01"
 	state, entry := postgres.SQLState(err), f.entry
-	switch {
+	switch _, isRefusal := errors.AsType[tablesync.Refusal](err); {
 	case state == lockTimeout || state == deadlock:
 		return errBusy
-	case (state == "" && err != errStale) || s.db.conn.IsClosed():
+	case (state == "" && err != errStale && !isRefusal) || s.db.conn.IsClosed():
 		return err
 	}
 	if err := s.survey(ctx); err != nil {
@@ -184,7 +185,7 @@ func (s *syncer) queryChunk(ctx context.Context, f *followed) (rows [][]cell, is
 	}
 	rows, bytes, err := session.queryRows(ctx, query, f.border.Last, bytesMax)
 	f.limit = min(16*limit, chunkRowsMax, chunkBytes/(bytes/(len(rows)+1)+1)+1)
-	return rows, len(rows) < limit && bytes < bytesMax, err
+	return rows, len(rows) < limit && bytes < bytesMax, cmp.Or(err, t.checkTexts(rows))
 }
 
 // addChunk sends rows only after their transaction, so backpressure holds no lock.
