@@ -64,7 +64,7 @@ func TestCapture(t *testing.T) {
 		"early": testEarlyChangesUnderCrashes, "added": testTableAddedToTheListsIsNotRead,
 		"ahead": testCorrectionAheadOfTheStream, "unsent": testUnsentValues,
 		"amid": testTableCreatedDuringASnapshot, "surrogate": testIncrementalWithoutPrimaryKey,
-		"autoset": testAutosetKeepsWrites,
+		"autoset": testAutosetKeepsWrites, "domain": testUnvalidatedDomain,
 	} {
 		running.Go(func() error {
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })

@@ -32,7 +32,7 @@ type column struct {
 	isRequired, isGenerated bool
 	// defaultSQL is the expression of its default, or empty.
 	defaultSQL string
-	// cast gives a parameter the column's type and collation.
+	// cast gives a parameter the column's base type and collation.
 	cast string
 	// isCollatedLoosely is set if its collation takes different texts for equal.
 	isCollatedLoosely bool
@@ -48,11 +48,11 @@ func (d *database) readColumns(ctx context.Context, table uint32, hasGenerated b
 			coalesce(pg_get_expr(adbin, CASE WHEN attgenerated = '' THEN 0 ELSE adrelid END), ''), relreplident = 'f',
 			coalesce(array_position((p.indkey::int2[])[:p.indnkeyatts - 1], attnum), 0),
 			coalesce(array_position((i.indkey::int2[])[:i.indnkeyatts - 1], attnum), 0),
-			'::' || format_type(atttypid, atttypmod) || coalesce(' COLLATE ' || nullif(attcollation, 0)::regcollation, ''), attnum,
+			'::' || (`+baseTypeSQL+`) || coalesce(' COLLATE ' || nullif(attcollation, 0)::regcollation, ''), attnum,
 			EXISTS (SELECT FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic), attgenerated <> '',
 			coalesce((SELECT array_position((indkey::int2[])[:indnkeyatts - 1], attnum) FROM pg_index JOIN pg_class u ON u.oid = indexrelid
 				WHERE indrelid = attrelid AND indisunique AND indexprs IS NULL ORDER BY indisclustered DESC, u.relname LIMIT 1), 0)
-		FROM pg_attribute JOIN pg_class c ON c.oid = attrelid
+		FROM pg_attribute a JOIN pg_class c ON c.oid = attrelid
 			LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
 			LEFT JOIN pg_index p ON p.indrelid = attrelid AND p.indisprimary
 			LEFT JOIN pg_index i ON i.indrelid = attrelid AND i.indimmediate

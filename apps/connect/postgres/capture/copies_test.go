@@ -157,6 +157,17 @@ func testSynchronousStandby(r *rig) {
 	r.contains(facts["synchronous standby"], "name the standbys")
 }
 
+// testUnvalidatedDomain looks up a row whose key violates the check of its domain.
+func testUnvalidatedDomain(r *rig) {
+	r.exec(`CREATE DOMAIN d AS int; CREATE TABLE a (id d PRIMARY KEY, n int, b text);
+		ALTER TABLE a ALTER b SET STORAGE EXTERNAL; INSERT INTO a VALUES (1, 0, repeat('x', 3000));
+		ALTER DOMAIN d ADD CHECK (VALUE > 1) NOT VALID`)
+	r.start("reselect.unavailable.values=always")
+	r.drain()
+	r.exec("UPDATE a SET n = 1")
+	r.expect(r.drain(), "a u {id:1} null {id:1,n:1,b:"+strings.Repeat("x", 3000)+"}")
+}
+
 func testKeySpellings(r *rig) {
 	r.exec(`CREATE EXTENSION citext; CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
 		CREATE TABLE a (k citext PRIMARY KEY); CREATE TABLE b (k text COLLATE loose PRIMARY KEY); CREATE TABLE c (k text PRIMARY KEY, v citext);
