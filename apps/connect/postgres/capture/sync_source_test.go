@@ -197,7 +197,10 @@ func testSyncWithoutSuperuser(r *syncRig) {
 	r.exec("ALTER PUBLICATION " + r.value("SELECT pubname FROM pg_publication WHERE pubinsert") + " DROP TABLE t; " +
 		"ALTER TABLE t SET UNLOGGED; DELETE FROM t WHERE a = 'a2'; ALTER TABLE t SET LOGGED")
 	r.awaitEqual()
+	r.exec("DELETE FROM t; ALTER TABLE t REPLICA IDENTITY DEFAULT, ADD PRIMARY KEY (id)")
+	r.awaitEqual()
 	r.stop()
+	r.exec("ALTER TABLE t DROP CONSTRAINT t_pkey", "ALTER TABLE t REPLICA IDENTITY FULL; DELETE FROM t")
 	r.must(remove(r.Context(), r.task()))
 	r.equal(r.identities(), "fd")
 }
@@ -234,7 +237,13 @@ func TestSyncBesideAnyStandby(t *testing.T) {
 	r.contains(check(r.Context(), r.task("slot.name=another")), "commits could wait for the connector")
 	r.must(check(r.Context(), r.restartedTask()))
 	r.start()
-	r.exec("UPDATE t SET a = 'n'")
+	writer, written := r.server.Connect(t, "standby"), make(chan error, 1)
+	go func() {
+		_, err := writer.Exec(t.Context(), "SET synchronous_commit = on; UPDATE t SET a = 'n'")
+		written <- err
+	}()
+	r.awaitText("1", func() string { return strconv.Itoa(len(written)) })
+	r.must(<-written)
 	end := r.value("pg_current_wal_lsn()")
 	r.awaitEqual()
 	r.awaitValue("SELECT confirmed_flush_lsn >= '"+end+"' FROM pg_replication_slots", "true")
