@@ -7,8 +7,9 @@ import (
 
 // feedback decides what the slot may confirm. It outlasts each stream.
 type feedback struct {
-	// holdback belongs to the goroutine that sends the current stream's status.
-	holdback holdback
+	// holdback and confirmedAt belong to the goroutine that sends the current stream's status.
+	holdback    holdback
+	confirmedAt time.Time
 	// isProven is set once the server's log is known to have the position's [history].
 	isProven atomic.Bool
 	// avoidsStandby is set if the server must not choose the stream as its synchronous standby.
@@ -17,14 +18,19 @@ type feedback struct {
 
 // confirm sends the status. A second status without a flushed position can follow it, which has two
 // effects. A server that shuts down then waits only until all is written, so a held slot does not
-// delay it. And the server chooses its synchronous standbys among the other clients.
+// delay it. And the server chooses its synchronous standbys among the other clients. It logs each
+// moment in which the stream qualifies, so the first status is rare then.
 func (f *feedback) confirm(r *replication, durable uint64, delay time.Duration) error {
 	if !f.isProven.Load() {
 		durable = 0
 	}
-	due := f.holdback.pass(durable, time.Now(), delay)
-	if err := r.sendStatus(due, due); err != nil || (due == durable && !f.avoidsStandby.Load()) {
-		return err
+	const rareInterval = 10 * time.Second
+	due, isRare := f.holdback.pass(durable, time.Now(), delay), f.avoidsStandby.Load()
+	if !isRare || time.Since(f.confirmedAt) >= rareInterval {
+		f.confirmedAt = time.Now()
+		if err := r.sendStatus(due, due); err != nil || (due == durable && !isRare) {
+			return err
+		}
 	}
 	return r.sendStatus(durable, 0)
 }

@@ -237,6 +237,8 @@ func TestSyncBesideAnyStandby(t *testing.T) {
 	r.contains(check(r.Context(), r.task("slot.name=another")), "commits could wait for the connector")
 	r.must(check(r.Context(), r.restartedTask()))
 	r.start()
+	r.exec("UPDATE t SET b = 'n'") // the first change of a session would wait for a standby
+	r.awaitEqual()
 	writer, written := r.server.Connect(t, "standby"), make(chan error, 1)
 	go func() {
 		_, err := writer.Exec(t.Context(), "SET synchronous_commit = on; UPDATE t SET a = 'n'")

@@ -18,8 +18,8 @@ import (
 // The slot has one stream for all tables. If the server fails to send a value, it fails there in
 // every later session too, even after the row is corrected. A sync gets past that in three ways:
 //
-//   - A SQL_ASCII database converts nothing, and only checks that a text is UTF-8. The sync takes its
-//     texts raw, and checks them itself.
+//   - A SQL_ASCII database converts nothing, and only checks that a text is UTF-8. The sync takes
+//     its texts raw, and checks them itself.
 //   - In another encoding, the sync receives the transaction again without conversion. Only ASCII
 //     is then certain, so a change with other characters ends its table's generation.
 //   - After any other failure, the rest of the transaction is unknown. That is a gap.

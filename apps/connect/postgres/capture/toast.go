@@ -150,7 +150,8 @@ func (r *stream) lookUp(ctx context.Context, t *table, key []int, row []cell, re
 func (d *database) awaitVisible(ctx context.Context, t *transaction) error {
 	for end := time.Now().Add(queryTimeout); ; {
 		if !t.isVisible {
-			err := d.scan(ctx, `SELECT NOT EXISTS (SELECT FROM pg_locks WHERE transactionid::text = $1 AND mode = 'ExclusiveLock')`,
+			err := d.scan(ctx, `SELECT NOT EXISTS (SELECT FROM pg_locks
+				WHERE transactionid::text = $1 AND mode = 'ExclusiveLock')`,
 				[]any{strconv.FormatUint(uint64(t.id), 10)}, &t.isVisible)
 			if err != nil {
 				return err
