@@ -35,6 +35,11 @@ type Batch struct {
 	// then written, and the task goes on, whatever errors.tolerance allows. It must not block, and can
 	// be called while Poll runs.
 	Refuse func(reason error)
+	// Omit, unless it is nil, is asked about each bad record before Done. If it returns true, the rest
+	// of the batch is written without that record, and the source must make up for it. A record that
+	// only the brokers have refused has just its topic and headers. Omit must not block, and can be
+	// called while Poll runs.
+	Omit func(r *Record, reason error) bool
 }
 
 // Offset is a place in the other system, as the REST API shows it.

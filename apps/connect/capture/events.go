@@ -42,7 +42,7 @@ type Events struct {
 	Bytes int
 	// sync is nil without table.sync.
 	sync *Sync
-	// err is the first error of a decoder. No batch is flushed after it.
+	// err is the first error of a decoder. No batch is flushed after it, unless sync takes it.
 	err error
 	// connector and prefix are strings for the field "source".
 	connector, prefix any
@@ -224,6 +224,9 @@ func (e *Events) Add(t *Table, op any, before, after []Cell, source *connect.Str
 	if len(e.Marks) > 0 {
 		r.Headers = slices.Concat(e.Marks, e.headers)
 		e.Marks = e.Marks[:0]
+	}
+	if e.err != nil && e.sync != nil && e.sync.dropUndecodable(&r, e.err) {
+		e.err = nil
 	}
 	e.Records = append(e.Records, r)
 	e.Bytes += 600 + 100*len(t.Fields)

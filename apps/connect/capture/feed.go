@@ -31,18 +31,17 @@ func (f *Feed) Send(ctx context.Context, e *Events, offsets []connect.Offset, on
 	if e.err != nil {
 		return e.err
 	}
-	if e.sync != nil {
-		own, err := e.sync.endBatch(ctx)
-		if err != nil {
-			return err
-		}
-		offsets = append(own, offsets...)
-	}
-	batch := connect.Batch{Records: e.Cut(), Offsets: offsets, Done: func(_ int, err error) {
+	batch := connect.Batch{Offsets: offsets, Done: func(_ int, err error) {
 		if err == nil && onCommit != nil {
 			onCommit()
 		}
 	}}
+	if e.sync != nil {
+		if err := e.sync.endBatch(ctx, &batch); err != nil {
+			return err
+		}
+	}
+	batch.Records = e.Cut()
 	select {
 	case f.batches <- batch:
 		return nil

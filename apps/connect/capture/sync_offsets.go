@@ -40,32 +40,39 @@ func (s *Sync) load() error {
 // HasChanges reports whether a batch should be sent, even without events.
 func (s *Sync) HasChanges() bool { return len(s.changed) > 0 || s.requests.offsets != nil }
 
-// endBatch finishes the records so far, and returns the offsets after them.
-func (s *Sync) endBatch(ctx context.Context) (offsets []connect.Offset, err error) {
+// endBatch finishes the records so far, and adds the offsets after them to their batch.
+func (s *Sync) endBatch(ctx context.Context, batch *connect.Batch) (err error) {
 	s.number()
 	s.numbered = 0
 	if err := s.fillKeys(ctx); err != nil {
-		return nil, err
+		return err
 	}
-	offsets = s.requests.offsets
+	offsets := s.requests.offsets
 	s.requests.offsets = nil
 	for t := range s.changed {
 		if t.shapeJSON == nil {
 			t.shapeJSON, err = json.Marshal(t.Shape)
 			if err != nil {
-				return nil, err
+				return err
 			}
 		}
 		offsets = append(offsets, connect.Offset{Partition: s.partitionOf(t.topic), Position: t.fields()})
-		status := tablestatus.Sync{Phase: t.Phase, Cause: t.Cause}
-		if t.Phase == tablestatus.Reading {
-			status.Rows = t.Sequence
-			status.Total = t.Total
-		}
-		s.task.Report(tablestatus.SyncPrefix+t.Name.String(), status.Detail())
+		s.task.Report(tablestatus.SyncPrefix+t.Name.String(), s.statusOf(t).Detail())
 	}
 	clear(s.changed)
-	return offsets, nil
+	batch.Offsets = append(offsets, batch.Offsets...)
+	s.watchBatch(batch)
+	return nil
+}
+
+func (s *Sync) statusOf(t *SyncedTable) tablestatus.Sync {
+	switch h := s.holdOf(t); {
+	case h != nil:
+		return tablestatus.Sync{Phase: tablestatus.Stopped, Cause: h.cause}
+	case t.Phase == tablestatus.Reading:
+		return tablestatus.Sync{Phase: t.Phase, Cause: t.Cause, Rows: t.Sequence, Total: t.Total}
+	}
+	return tablestatus.Sync{Phase: t.Phase, Cause: t.Cause}
 }
 
 func (t *SyncedTable) fields() connect.Fields {

@@ -15,16 +15,21 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// requests passes the requests of sinks and operators from their reader to the stream.
+// requests has the reasons for new generations that do not come from the database. Those of sinks,
+// operators and the task arrive on other goroutines.
 type requests struct {
 	// first is the committed place in their topic.
 	first int64
 	// offsets has the place after the answered requests, until a batch takes it.
 	offsets []connect.Offset
+	// holds has the tables that a bad row has stopped.
+	holds map[*SyncedTable]*hold
 
 	mutex   sync.Mutex
 	waiting []tablesync.Request
 	next    int64
+	// outcomes are in the order in which the task has reported them.
+	outcomes []outcome
 }
 
 // ReadRequests runs in a goroutine of its own, until ctx ends.
@@ -61,9 +66,14 @@ func (s *Sync) AnswerRequests() {
 	const probesMax = 300
 	q := &s.requests
 	q.mutex.Lock()
-	waiting, next := q.waiting, q.next
+	waiting, next, outcomes := q.waiting, q.next, q.outcomes
 	q.waiting = nil
+	q.outcomes = nil
 	q.mutex.Unlock()
+	for _, o := range outcomes {
+		s.applyOutcome(o)
+	}
+	s.retryHeld()
 	if len(waiting) == 0 {
 		return
 	}
@@ -89,7 +99,11 @@ func (s *Sync) readAgain(t *SyncedTable, r tablesync.Request) {
 	const generationMax = 1 << 52
 	t.Floor = max(t.Floor, min(r.After, generationMax))
 	s.changed[t] = true
-	if t.TakesEvents() {
+	isReleased := r.After == 0 && s.IsHeld(t) // a sink asks again and again
+	if isReleased {
+		delete(s.requests.holds, t)
+	}
+	if t.TakesEvents() || isReleased {
 		s.Outdate(t, cmp.Or(text.Clip(r.Cause, 600), "an operator has asked for it"))
 	}
 }

@@ -35,6 +35,8 @@ type encoded struct {
 	done      func(skipped int, err error)
 	// refuse is nil unless the source takes refusals, and later batches do not rest on this one.
 	refuse func(reason error)
+	// omit is [connect.Batch.Omit].
+	omit omitter
 }
 
 // weight is the batch's share of the queue. A batch that is larger than the queue passes alone.
@@ -69,7 +71,7 @@ func newEncoder(u *run) *encoder {
 // encode returns a batch also with an error, so that it can be finished.
 func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, error) {
 	b := &encoded{records: make([]kgo.Record, 0, len(batch.Records)), routes: make([]partitioner.Route, 0, len(batch.Records)),
-		isAwaited: batch.IsAwaited, done: batch.Done}
+		isAwaited: batch.IsAwaited, done: batch.Done, omit: batch.Omit}
 	e.topic = ""
 	clear(e.confirmed)
 	for _, reason := range batch.Skipped {
@@ -85,6 +87,9 @@ func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, er
 			batch.Refuse(errors.New(e.plan.Redact(failure.Error())))
 			tracing.End(failure, b.spans...)
 			return &encoded{}, nil
+		}
+		if failure != nil && ctx.Err() == nil && e.omits(b.omit, r, failure.Err) {
+			continue
 		}
 		if failure != nil && ctx.Err() == nil {
 			b.skipped++

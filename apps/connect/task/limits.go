@@ -113,14 +113,22 @@ func (l topicLimit) check(r *kgo.Record) error {
 // sizeOf returns at least the bytes of a batch with only this record.
 func sizeOf(r *kgo.Record) int { return batchOverhead + link.BytesOf(r, headerOverhead) }
 
-func tooLarge(r *kgo.Record, limit int32) error {
-	if sizeOf(r) > batchBytesMax {
-		return fmt.Errorf("it has %s bytes, and a connector writes at most %s", text.Count(sizeOf(r)), text.Count(batchBytesMax))
+// sizeError is the error for a record above the limit of its topic.
+type sizeError struct {
+	topic string
+	bytes int
+	limit int32
+}
+
+func tooLarge(r *kgo.Record, limit int32) error { return sizeError{r.Topic, sizeOf(r), limit} }
+
+func (e sizeError) Error() string {
+	size := "it has " + text.Count(e.bytes) + " bytes"
+	if e.bytes > batchBytesMax {
+		return size + ", and a connector writes at most " + text.Count(batchBytesMax)
 	}
-	if limit == usualBatchBytes {
-		return fmt.Errorf("it has %s bytes: let the worker describe the settings of %s, and raise its max.message.bytes if need be",
-			text.Count(sizeOf(r)), r.Topic)
+	if e.limit == usualBatchBytes {
+		return size + ": let the worker describe the settings of " + e.topic + ", and raise its max.message.bytes if need be"
 	}
-	return fmt.Errorf("it has %s bytes, and %s takes %s: raise the topic's max.message.bytes", text.Count(sizeOf(r)), r.Topic,
-		text.Count(limit))
+	return fmt.Sprintf("%s, and %s takes %s: raise the topic's max.message.bytes", size, e.topic, text.Count(e.limit))
 }

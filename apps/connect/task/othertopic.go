@@ -78,11 +78,7 @@ func (u *run) lastHeaders(ctx context.Context, since *connect.Record) ([]connect
 	if last == nil {
 		return since.Headers, err
 	}
-	var headers []connect.Header
-	for _, h := range last.Headers {
-		headers = append(headers, connect.Header(h))
-	}
-	return headers, err
+	return headersOf(last), err
 }
 
 func (u *run) readSpans(ctx context.Context, topic string, spans []logscan.Span, visit func(*kgo.Record) error) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -12,6 +13,8 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/state"
 	"github.com/troupe-broker/troupe/internal/client/partitioner"
 	"github.com/troupe-broker/troupe/internal/client/txn"
+	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // A broker can refuse a record that the task has found no fault with, as a topic that validates
@@ -58,9 +61,10 @@ func (s *sourceRun) commitCopy(b *encoded) error {
 }
 
 // findRefused searches a batch in transactions that it never commits. It stops at the first record
-// unless bad ones are skipped.
+// unless bad records are skipped or omitted.
 func (s *sourceRun) findRefused(b *encoded) (refused []refusedRecord, err error) {
-	for search := txn.NewSearch(len(b.records)); !search.Done() && (refused == nil || s.skipsBad()); {
+	needsAll := s.skipsBad() || b.omit != nil
+	for search := txn.NewSearch(len(b.records)); !search.Done() && (refused == nil || needsAll); {
 		if err := s.producer.Abort(s.work); err != nil {
 			return nil, err
 		}
@@ -92,15 +96,48 @@ func (s *sourceRun) leaveOut(b *encoded, refused []refusedRecord) error {
 			kept++
 			continue
 		}
-		failure := &plan.Failure{Stage: plan.StageProduce, Class: s.plan.Connector.Class, Err: refused[0].reason}
-		if err := s.tolerate(describeWritten(&b.records[i]), failure); err != nil {
+		r, reason := &b.records[i], refused[0].reason
+		refused = refused[1:]
+		if s.omits(b.omit, &connect.Record{Topic: r.Topic, Headers: headersOf(r)}, reason) {
+			continue
+		}
+		failure := &plan.Failure{Stage: plan.StageProduce, Class: s.plan.Connector.Class, Err: reason}
+		if err := s.tolerate(describeWritten(r), failure); err != nil {
 			return err
 		}
 		b.skipped++
-		refused = refused[1:]
 	}
 	b.records = b.records[:kept]
 	return nil
+}
+
+// omitter is the type of [connect.Batch.Omit].
+type omitter func(r *connect.Record, reason error) bool
+
+// omits reports whether a source does without a bad record. omit can be nil. The reason has no
+// remedy, since only the source knows which settings its user can change.
+func (u *run) omits(omit omitter, r *connect.Record, reason error) bool {
+	if omit == nil || connect.IsUnavailable(reason) {
+		return false
+	}
+	if size, isSize := errors.AsType[sizeError](reason); isSize {
+		reason = fmt.Errorf("its record has %s bytes, and the limit is %s", text.Count(size.bytes), text.Count(size.limit))
+	}
+	reason = errors.New(u.plan.Redact(reason.Error()))
+	if !omit(r, reason) {
+		return false
+	}
+	if unlogged, logs := u.skips.Take(10, time.Second); logs {
+		u.log.Warn("the source has left out a bad record", "topic", r.Topic, "err", reason, "unlogged_before", unlogged)
+	}
+	return true
+}
+
+func headersOf(r *kgo.Record) (headers []connect.Header) {
+	for _, h := range r.Headers {
+		headers = append(headers, connect.Header(h))
+	}
+	return headers
 }
 
 // copies returns a range of the records as they were before the client had them.

@@ -86,3 +86,41 @@ func TestARunningSourceFollowsTheSettingsOfItsTopic(t *testing.T) {
 		}
 	}
 }
+
+// handed is a source of the batches that a test hands to it.
+type handed chan connect.Batch
+
+func (h handed) Poll(ctx context.Context) (connect.Batch, error) {
+	select {
+	case batch := <-h:
+		return batch, nil
+	case <-ctx.Done():
+		return connect.Batch{}, ctx.Err()
+	}
+}
+
+func (handed) Close() error { return nil }
+
+func TestASourceCanOmitItsBadRecords(t *testing.T) {
+	t.Parallel()
+	source, omitted := make(handed, 1), make(chan string, 2)
+	c := connecttest.Start(t, &connect.Connector{Class: "Handed",
+		OpenSource: func(context.Context, *connect.SourceTask) (connect.Source, error) { return source, nil }})
+	c.Broker.CreateTopic("t", 1, "max.message.bytes=1000", "message.timestamp.after.max.ms=60000")
+	c.Put("in", "connector.class=Handed", "value.converter=StringConverter")
+	record := func(value string, ahead time.Duration) connect.Record {
+		return connect.Record{Topic: "t", Value: connect.String(value), Time: time.Now().Add(ahead),
+			Headers: []connect.Header{{Key: value[:1]}}}
+	}
+	large := record(strings.Repeat("x", 1000), 0)
+	source <- connect.Batch{Records: []connect.Record{record("a", 0), large, record("y", time.Hour), record("b", 0)},
+		Omit: func(r *connect.Record, _ error) bool {
+			omitted <- r.Headers[0].Key
+			return true
+		}}
+	if got := fmt.Sprint(c.AwaitValues("t", 2), <-omitted, <-omitted); got != "[a b]xy" {
+		t.Errorf("the written and the omitted records are %s", got)
+	}
+	source <- connect.Batch{Records: []connect.Record{large}, Omit: func(*connect.Record, error) bool { return false }}
+	c.AwaitError("in", "raise the topic's max.message.bytes")
+}

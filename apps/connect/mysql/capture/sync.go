@@ -182,7 +182,7 @@ func (y *syncer) dueTables() (due []*syncedTable) {
 		if t.Phase != tablestatus.Reading { // a request can have ended the reading
 			t.closeCursor()
 		}
-		if t.Phase == tablestatus.Stopped && t.conflict == nil {
+		if t.Phase == tablestatus.Stopped && t.conflict == nil && !y.generations.IsHeld(t.SyncedTable) {
 			due = append(due, t)
 		}
 	}

@@ -30,7 +30,7 @@ func (y *syncer) admitRows(m *mappedTable, e *binlog.Event, kind binlog.Kind) (b
 	}
 	err := y.matchLayout(m)
 	if err == nil && m.table == nil {
-		m.table, err = y.newSyncedTable(t, m.definition, m.logged)
+		m.table, err = y.tables.newTable(withCatalogTypes(m.definition), m.logged)
 	}
 	if err == nil && t.cursor != nil && len(t.Shape.Key) > 0 {
 		err = t.cursor.supersede(m, e, kind)

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/go-mysql-org/go-mysql/replication"
-
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
@@ -20,43 +18,12 @@ func (y *syncer) describeShape(t *syncedTable) (*table, *tablesync.Shape, error)
 	if definition.Unknown != "" {
 		return nil, nil, errors.New(definition.Unknown)
 	}
-	described, err := y.newSyncedTable(t, definition, nil)
+	described, err := y.tables.newTable(withCatalogTypes(definition), nil)
 	if err != nil {
 		return nil, nil, err
 	}
 	shape, err := shapeOf(described.Table, definition)
 	return described, shape, err
-}
-
-// newSyncedTable returns a table whose decoders stop only that table at a value that they cannot
-// read. The event with that value comes after the stop, so it is dropped.
-func (y *syncer) newSyncedTable(t *syncedTable, definition *schema.Table, logged *replication.TableMapEvent,
-) (*table, error) {
-	described, err := y.tables.newTable(withCatalogTypes(definition), logged)
-	if err != nil {
-		return nil, err
-	}
-	for _, c := range described.Columns {
-		decode := c.Codec.Decode
-		c.Codec.Decode = func(cell string) (any, bool) {
-			value, isExact := decode(cell)
-			if isExact {
-				return value, true
-			}
-			fault, isFault := value.(error)
-			if !isFault {
-				return value, false
-			}
-			fault = fmt.Errorf("a value of %s cannot be decoded: %w", c.Name, fault)
-			if logged != nil { // the table may no longer have the value
-				y.outdate(t, fault.Error())
-			} else if t.TakesEvents() {
-				y.stop(t, fault)
-			}
-			return nil, true
-		}
-	}
-	return described, nil
 }
 
 // withCatalogTypes removes the synonyms that give a column another form in Debezium. The catalog

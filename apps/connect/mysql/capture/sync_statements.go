@@ -44,6 +44,9 @@ func (y *syncer) syncDDL(e *binlog.Event, statement *schema.Statement) {
 		if t := y.find(name); t != nil {
 			t.retryAt = time.Time{}
 			y.migrate(t, m, name)
+			if y.generations.IsHeld(t.SyncedTable) { // the bad value may be gone
+				y.generations.Outdate(t.SyncedTable, "")
+			}
 		}
 	}
 	if !statement.IsUnderstood() {
