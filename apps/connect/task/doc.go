@@ -16,10 +16,10 @@
 //
 // # States and counters
 //
-// A task stays FAILED until it has copied records, or has run for 3 seconds. A finished source is
-// RUNNING, which the command "status" shows as FINISHED. A PAUSED task has closed its connections,
-// and a STOPPED connector has no tasks. An UNASSIGNED task has no worker yet, and a RESTARTING task
-// is being opened again.
+// A task stays FAILED until it has passed the place of its failure, as the type failure explains. A
+// finished source is RUNNING, which the command "status" shows as FINISHED. A PAUSED task has
+// closed its connections, and a STOPPED connector has no tasks. An UNASSIGNED task has no worker
+// yet, and a RESTARTING task is being opened again.
 //
 // The command "status" keeps the last error after a task has recovered, and "list" shows it for a
 // minute. The count of skipped records outlasts restarts and pauses, and the other counts begin

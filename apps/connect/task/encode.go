@@ -95,7 +95,7 @@ func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, er
 			b.skipped++
 			err = e.tolerate(describeSourceRecord(r, e.plan.MayHideKey(failure)), failure)
 			if err != nil {
-				e.failedTopic = r.Topic
+				e.failure.topic = r.Topic
 			}
 		} else if failure != nil {
 			err = ctx.Err()

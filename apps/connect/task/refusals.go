@@ -103,6 +103,7 @@ func (s *sourceRun) leaveOut(b *encoded, refused []refusedRecord) error {
 		}
 		failure := &plan.Failure{Stage: plan.StageProduce, Class: s.plan.Connector.Class, Err: reason}
 		if err := s.tolerate(describeWritten(r), failure); err != nil {
+			s.refusedTopic = r.Topic
 			return err
 		}
 		b.skipped++

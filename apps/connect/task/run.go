@@ -19,13 +19,6 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// recoveryTime is how long a task that has failed must run without a commit to count as recovered.
-const recoveryTime = 3 * time.Second
-
-// passingTime replaces recoveryTime after a source has failed at a record. Reading up to that
-// record can take a while, and it may be gone by now.
-const passingTime = time.Minute
-
 // run is a task from one producer epoch to its end.
 type run struct {
 	*runner
@@ -48,12 +41,12 @@ type run struct {
 	// isOrdered is set if each topic of a sink falls to one task, which merges its partitions.
 	isOrdered bool
 
-	// awaitedTopic is the failedTopic of the run before. Only an event of it shows that a source has
-	// passed its failure, since heartbeats and markers are committed in every attempt.
-	awaitedTopic string
+	// earlier is the failure of the runs before, and openedAt is zero until the connector is open.
+	earlier  failure
+	openedAt time.Time
 
 	mu sync.Mutex
-	// hasWorked is set after a commit or recoveryTime, and isOver when the run has ended.
+	// hasWorked is set after a commit or a time without failure, and isOver when the run has ended.
 	hasWorked, isOver bool
 }
 
@@ -88,7 +81,7 @@ func (u *run) newTask(featureLevel int16) connect.Task {
 	return t
 }
 
-// opened notes that the connector is open. A task that has failed stays so until it has worked.
+// opened notes that the connector is open. A task that has failed stays so until it has recovered.
 func (u *run) opened() {
 	if !u.hasOpened && u.id.Task == 0 {
 		for _, w := range u.plan.Warnings {
@@ -99,22 +92,9 @@ func (u *run) opened() {
 	if u.report.snapshot().State != state.Failed {
 		u.report.setState(state.Running)
 	}
-	u.awaitedTopic = u.failedTopic
-	u.failedTopic = ""
-	if u.awaitedTopic == "" {
-		time.AfterFunc(recoveryTime, u.worked)
-	} else {
-		time.AfterFunc(passingTime, u.worked)
-	}
-}
-
-func (u *run) worked() {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if !u.isOver && !u.hasWorked {
-		u.hasWorked = true
-		u.report.setState(state.Running)
-	}
+	u.openedAt = time.Now()
+	u.earlier = u.failure
+	u.failure.topic = ""
 }
 
 // fence returns when no earlier task can commit what this one will, and the offsets are read.

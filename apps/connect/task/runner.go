@@ -42,8 +42,8 @@ type runner struct {
 	gone map[connect.Partition]state.Progress
 	// rejected is the record for which its last run has failed.
 	rejected rejection
-	// failedTopic is the topic of the record for which a source's last run has failed, or empty.
-	failedTopic string
+	// failure describes the end of the last run that has failed.
+	failure failure
 	// hasDisorder is set once records of a key were found out of order.
 	hasDisorder bool
 	// confirmations counts the commits that a sink has asked for, as before each table that it writes.
@@ -173,6 +173,9 @@ func (r *runner) runOnce() (hasWorked bool, err error) {
 	hasWorked = run.close()
 	if err != nil {
 		err = redacted{err, p.Redact(err.Error())}
+	}
+	if err != nil && !errors.Is(err, errReopen) && !errors.Is(err, errReplan) {
+		r.failure.noteError(err.Error(), run.openedAt, time.Now())
 	}
 	return hasWorked, err
 }

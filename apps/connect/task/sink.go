@@ -60,6 +60,8 @@ type sinkRun struct {
 	// was read.
 	unflushed, unflushedBytes int
 	flushed                   time.Time
+	// hasPassed is set once the sink has taken the records at which the runs before have failed.
+	hasPassed bool
 }
 
 func runSink(u *run) (err error) {
@@ -101,6 +103,9 @@ func runSink(u *run) (err error) {
 	s.spans.endAll(err)
 	if err != nil {
 		u.report.setRead(nil)
+	}
+	if err != nil && !errors.Is(err, errReopen) {
+		u.failure.notePlaces(s.places)
 	}
 	if err != nil && u.ctx.Err() != nil && !errors.Is(err, errReopen) {
 		err = fmt.Errorf("%w: %v", errUnfinished, err)
@@ -159,6 +164,7 @@ func (s *sinkRun) copy(from connect.Checkpoints) error {
 	defer stop(nil)
 	go s.watchLayout(reading, stop)
 	s.opened()
+	s.notePassing()
 	for reading.Err() == nil && s.ending == nil {
 		if err := s.step(reading); err != nil {
 			return err
@@ -363,8 +369,9 @@ func (s *sinkRun) flush() error {
 		return err
 	}
 	if s.unflushed > 0 && s.hasAdvanced && s.ending == nil {
-		s.worked()
+		s.worked(s.earlier.isPassed(s.places, func(at *place) int64 { return at.progress.Next }))
 	}
+	s.notePassing()
 	if count := s.plan.CutTimes(); count > 0 {
 		s.report.setDetail("cut times", fmt.Sprint(count, ": the converter has dropped digits of their seconds"))
 	}

@@ -39,6 +39,8 @@ type sourceRun struct {
 	room   *semaphore.Weighted
 	// receipts belongs to the goroutine that commits.
 	receipts *receipts
+	// refusedTopic is set by that goroutine if a record that the brokers refuse fails the run.
+	refusedTopic string
 }
 
 func runSource(u *run) error {
@@ -66,10 +68,12 @@ func runSource(u *run) error {
 		return err
 	}
 	u.opened()
+	u.recoverAfter(u.earlier.quietTime())
 	err = s.copy()
+	u.failure.topic = cmp.Or(s.refusedTopic, u.failure.topic)
 	isFinished := err == errFinished
 	if closeErr := s.source.Close(); isFinished {
-		u.worked()
+		u.worked(true)
 		u.report.update(func(s *state.Status) { s.IsFinished = closeErr == nil })
 		return closeErr
 	}
@@ -175,14 +179,15 @@ func (s *sourceRun) commit(first *encoded) (batches []*encoded, err error) {
 		return s.receipts.recordsFor(ctx, newestFirst(batches))
 	})
 	if err == nil && isProgress {
-		s.worked()
+		s.worked(s.earlier.topic != "" || time.Since(s.openedAt) >= s.earlier.repeatsWithin)
 	}
 	return batches, err
 }
 
-// showsProgress reports whether the commit of a record shows that the task works again.
+// showsProgress reports whether the commit of a record shows that the task works again. A sync
+// commits its markers in every attempt.
 func (s *sourceRun) showsProgress(r kgo.Record) bool {
-	return s.awaitedTopic == "" || (r.Topic == s.awaitedTopic && r.Value != nil)
+	return r.Value != nil && (s.earlier.topic == "" || r.Topic == s.earlier.topic)
 }
 
 // next returns a further batch for the transaction, or nil.

@@ -94,3 +94,85 @@ func TestASourceStaysFailedUntilItPassesItsBadRecord(t *testing.T) {
 		t.Errorf("the task is %s after it has passed its failure", state)
 	}
 }
+
+// stuckSource commits a heartbeat in every attempt. It then fails while isStuck is set.
+type stuckSource struct {
+	isStuck   *atomic.Bool
+	committed chan struct{}
+}
+
+func (s *stuckSource) Poll(ctx context.Context) (connect.Batch, error) {
+	if s.committed == nil {
+		s.committed = make(chan struct{})
+		return connect.Batch{Records: []connect.Record{{Topic: "heartbeats", Value: connect.String("beat")}},
+			Done: func(int, error) { close(s.committed) }}, nil
+	}
+	<-s.committed
+	if s.isStuck.Load() {
+		time.Sleep(100 * time.Millisecond)
+		return connect.Batch{}, errors.New("a bad byte")
+	}
+	<-ctx.Done()
+	return connect.Batch{}, ctx.Err()
+}
+
+func (*stuckSource) Close() error { return nil }
+
+func TestASourceStaysFailedWhileItsErrorRepeats(t *testing.T) {
+	t.Parallel()
+	var isStuck atomic.Bool
+	var opened atomic.Int32
+	isStuck.Store(true)
+	c := connecttest.Start(t, &connect.Connector{Class: "Stuck",
+		OpenSource: func(context.Context, *connect.SourceTask) (connect.Source, error) {
+			opened.Add(1)
+			return &stuckSource{isStuck: &isStuck}, nil
+		}})
+	c.Put("in", "connector.class=Stuck", "value.converter=StringConverter")
+	c.Await("the third attempt", func() bool { return opened.Load() >= 3 })
+	c.Await("further attempts", func() bool {
+		if state := c.Status("in").Tasks[0].State; state != worker.Failed {
+			t.Fatalf("the task is %s in attempt %d", state, opened.Load())
+		}
+		return opened.Load() >= 6
+	})
+	isStuck.Store(false)
+	c.Await("the recovery", func() bool { return c.Status("in").Tasks[0].State == worker.Running })
+}
+
+// slowSink returns the next error that a test hands to it for each write.
+type slowSink chan error
+
+func (s slowSink) Put(ctx context.Context, _ []connect.Record) error {
+	select {
+	case err := <-s:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (slowSink) Flush(context.Context, connect.Checkpoints) error { return nil }
+func (slowSink) Close() error                                     { return nil }
+
+func TestASinkStaysFailedUntilItPassesItsRecords(t *testing.T) {
+	t.Parallel()
+	sink := make(slowSink, 1)
+	var reopenedAt atomic.Int64
+	c := connecttest.Start(t, counterSource, &connect.Connector{Class: "Slow",
+		OpenSink: func(context.Context, *connect.SinkTask) (connect.Sink, error) {
+			reopenedAt.Store(time.Now().UnixMilli())
+			return sink, nil
+		}})
+	c.Put("in", "connector.class=CounterSource", "count=1", "topic=t", "value.converter=StringConverter")
+	c.AwaitValues("t", 1)
+	sink <- errors.New("a timeout")
+	c.Put("out", "connector.class=Slow", "topics=t", "key.converter=StringConverter", "value.converter=StringConverter")
+	c.AwaitError("out", "a timeout")
+	c.Await("a write of four seconds", func() bool { return time.Now().UnixMilli()-reopenedAt.Load() > 4000 })
+	if state := c.Status("out").Tasks[0].State; state != worker.Failed {
+		t.Errorf("the task is %s before it has passed its failure", state)
+	}
+	close(sink)
+	c.Await("the recovery", func() bool { return c.Status("out").Tasks[0].State == worker.Running })
+}
