@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
@@ -37,34 +36,23 @@ type note struct {
 	Texts map[string]string `json:"texts,omitempty"`
 }
 
-// follower applies the records of one table. It applies only the record that directly follows its
-// state, or one that begins a later generation. So the target always has a prefix of a generation.
+// follower applies the records of one table. Its [standing] decides, and it does the work.
 type follower struct {
+	standing
 	topic  string
 	target Target
 	task   *connect.SinkTask
-	probe  string
-	note   note
 
 	// table is nil while its name is unknown, or while refusal has the reason.
 	table   Table
 	refusal string
-	// state includes the pending changes. pendingFrom is the offset of the first, or -1.
-	state       State
-	pendingFrom int64
-	// seen is the position of the latest record.
-	seen Position
 	// obstacle keeps a complete generation from being published.
 	obstacle string
-	// dueAt is when the target is tried or checked again.
-	dueAt time.Time
 	// requested is the Void of the latest request.
 	requested   int64
 	requestedAt time.Time
 	progress    progress
 }
-
-func (f *follower) isVoid() bool { return f.note.Void > 0 && f.state.Generation <= f.note.Void }
 
 // void gives up the generations so far. The first cause stays.
 func (f *follower) void(cause string, isRefused bool) {
@@ -94,26 +82,20 @@ func (f *follower) takeRecord(ctx context.Context, r *connect.Record) error {
 			return err
 		}
 	}
-	isLinked := f.pendingFrom >= 0 || f.note.Linked == f.state.Checksum || f.state.Generation == 0
-	switch order := at.Compare(f.state.Position); {
-	case f.table == nil:
-	case m != nil && m.Kind == Notice:
-		if order > 0 || (order == 0 && !isLinked) {
-			f.void(causeMissed, false)
-		} else if order < 0 && slices.Contains(m.Probes, f.probe) {
-			f.void(causeAhead, false)
-		}
-	case order == 0 && r.Checksum != f.state.Checksum:
-		f.void(causeAhead, false)
-	case order == 0:
+	if f.table == nil {
+		return nil
+	}
+	switch f.decideRecord(at, r.Checksum, m) {
+	case linkRecord:
 		f.note.Linked = r.Checksum
-	case order < 0, at.Generation <= f.note.Void:
-	case m != nil && m.Kind == Begin && f.state.Generation == 0:
-		return f.beginCopy(ctx, r, m)
-	case m != nil && m.Kind == Begin, isLinked && at == Position{f.state.Generation, f.state.Sequence + 1}:
-		return f.applyRecord(ctx, r, m)
-	default:
+	case voidMissed:
 		f.void(causeMissed, false)
+	case voidAhead:
+		f.void(causeAhead, false)
+	case beginCopy:
+		return f.beginCopy(ctx, r, m)
+	case applyRecord:
+		return f.applyRecord(ctx, r, m)
 	}
 	return nil
 }
@@ -240,21 +222,26 @@ func (f *follower) publish(ctx context.Context) error {
 }
 
 func (f *follower) flush(ctx context.Context, isEnding bool) error {
-	isIdle := f.pendingFrom < 0
-	if err := f.commit(ctx, isEnding); err != nil || isEnding || time.Now().Before(f.dueAt) {
+	activity := flushFacts{isOpen: f.table != nil, hadChanges: f.pendingFrom >= 0, readAt: f.progress.readAt}
+	if err := f.commit(ctx, isEnding); err != nil || isEnding {
 		return err
 	}
-	if f.table != nil && f.state.Stage == Complete && !f.isVoid() {
+	switch f.decideFlush(activity, time.Now()) {
+	case publishGeneration:
 		return f.publish(ctx)
+	case checkCopy:
+		return f.checkCopy(ctx)
 	}
-	if !isIdle || (time.Since(f.progress.readAt) < retryInterval && f.table != nil) {
-		return nil
-	}
+	return nil
+}
+
+// checkCopy reads the stored state again, and gives up a copy that has lost records.
+func (f *follower) checkCopy(ctx context.Context) error {
 	before := f.state.Position
 	if err := f.reopen(ctx); err != nil {
 		return err
 	}
-	if f.table != nil && (f.state.Compare(f.seen) < 0 || f.state.Compare(before) < 0) {
+	if f.table != nil && f.lacksRecords(before) {
 		f.seen.Generation = max(f.seen.Generation, before.Generation)
 		f.void(causeMissed, false)
 	}

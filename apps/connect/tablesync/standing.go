@@ -1,0 +1,92 @@
+package tablesync
+
+import (
+	"slices"
+	"time"
+)
+
+// standing is what a follower knows of its table. Its methods decide, without input or output.
+type standing struct {
+	// probe is the sink's request for the sources' positions.
+	probe string
+	note  note
+	// state includes the pending changes. pendingFrom is the offset of the first, or -1.
+	state       State
+	pendingFrom int64
+	// seen is the position of the latest record.
+	seen Position
+	// dueAt is when the target is tried or checked again.
+	dueAt time.Time
+}
+
+// step is what a follower does next.
+type step string
+
+const (
+	doNothing step = "nothing"
+	// linkRecord notes that this log has the latest stored record.
+	linkRecord step = "link"
+	// voidMissed and voidAhead give up the generation, since the target has fewer or other records.
+	voidMissed step = "missed"
+	voidAhead  step = "ahead"
+	// beginCopy begins the first generation in the target.
+	beginCopy         step = "begin"
+	applyRecord       step = "apply"
+	publishGeneration step = "publish"
+	checkCopy         step = "check"
+)
+
+func (s *standing) isVoid() bool { return s.note.Void > 0 && s.state.Generation <= s.note.Void }
+
+// decideRecord takes a record of an open table. m can be nil. It applies only the record that directly
+// follows the state, or one that begins a later generation. So the target always has a prefix of a
+// generation.
+func (s *standing) decideRecord(at Position, checksum uint32, m *Marker) step {
+	isLinked := s.pendingFrom >= 0 || s.note.Linked == s.state.Checksum || s.state.Generation == 0
+	isNotice, isBegin := m != nil && m.Kind == Notice, m != nil && m.Kind == Begin
+	switch order := at.Compare(s.state.Position); {
+	case isNotice && (order > 0 || (order == 0 && !isLinked)):
+		return voidMissed
+	case isNotice && order < 0 && slices.Contains(m.Probes, s.probe):
+		return voidAhead
+	case isNotice:
+		return doNothing
+	case order == 0 && checksum != s.state.Checksum:
+		return voidAhead
+	case order == 0:
+		return linkRecord
+	case order < 0, at.Generation <= s.note.Void:
+		return doNothing
+	case isBegin && s.state.Generation == 0:
+		return beginCopy
+	case isBegin, isLinked && at == Position{s.state.Generation, s.state.Sequence + 1}:
+		return applyRecord
+	}
+	return voidMissed
+}
+
+// flushFacts describe a table at the beginning of a flush.
+type flushFacts struct {
+	isOpen, hadChanges bool
+	// readAt is the time of the last flush with new records.
+	readAt time.Time
+}
+
+// decideFlush returns the work after the commit of a flush. Only an idle copy is checked, since that
+// discards the pending changes.
+func (s *standing) decideFlush(table flushFacts, now time.Time) step {
+	switch {
+	case now.Before(s.dueAt):
+		return doNothing
+	case table.isOpen && s.state.Stage == Complete && !s.isVoid():
+		return publishGeneration
+	case table.hadChanges, table.isOpen && now.Sub(table.readAt) < retryInterval:
+		return doNothing
+	}
+	return checkCopy
+}
+
+// lacksRecords takes the position that the state had before it was read from the target again.
+func (s *standing) lacksRecords(before Position) bool {
+	return s.state.Compare(s.seen) < 0 || s.state.Compare(before) < 0
+}
