@@ -95,6 +95,10 @@ type SinkTask struct {
 	// OtherSinks returns the checkpoints that other connectors of these workers have in the task's
 	// partitions, by name. One of them can be this connector under an earlier name.
 	OtherSinks func() map[string]Checkpoints
+	// BeginStep divides a long Put or Flush into steps, and is called from within it. The status shows
+	// the sink as blocked only if one step takes long. For a step that is expected to, work is a text
+	// such as "publishing orders", and the status shows the sink as busy with that.
+	BeginStep func(work string)
 }
 
 // NewTopic is a topic that a sink writes to. A size below 1 is the broker's default.

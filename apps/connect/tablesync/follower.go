@@ -180,6 +180,7 @@ func (f *follower) applyShape(ctx context.Context, m *Marker) error {
 	}
 	f.note.Texts = texts
 	f.state.Shape = m.Shape
+	f.beginStep("")
 	if m.Kind == Reshape {
 		return f.table.Reshape(ctx, f.state)
 	}
@@ -193,6 +194,7 @@ func (f *follower) commit(ctx context.Context, isUrgent bool) error {
 	if f.pendingFrom < 0 {
 		return nil
 	}
+	f.beginStep("")
 	isStored, err := f.table.Commit(ctx, f.state, isUrgent)
 	if isStored && err == nil {
 		f.pendingFrom = -1
@@ -208,7 +210,9 @@ func (f *follower) publish(ctx context.Context) error {
 	published := f.state
 	published.Stage = Published
 	began := time.Now()
+	f.beginStep("publishing " + f.note.Name.String())
 	err := f.table.Publish(ctx, published)
+	f.beginStep("")
 	if obstacle, isBlocked := errors.AsType[Obstacle](err); isBlocked {
 		f.obstacle = string(obstacle)
 		f.dueAt = time.Now().Add(retryInterval + 4*time.Since(began)) // other tables wait meanwhile
@@ -288,6 +292,7 @@ func (f *follower) reopen(ctx context.Context) error {
 	if f.note.Name == (Name{}) {
 		return nil
 	}
+	f.beginStep("")
 	table, state, err := f.target.Open(ctx, f.note.Name)
 	if err == nil && state.Topic != "" && state.Topic != f.topic {
 		table.Close()
@@ -307,6 +312,13 @@ func (f *follower) reopen(ctx context.Context) error {
 		f.dueAt = time.Now().Add(idleInterval)
 	}
 	return nil
+}
+
+// beginStep shows the task that a call for many tables is making progress.
+func (f *follower) beginStep(work string) {
+	if f.task.BeginStep != nil {
+		f.task.BeginStep(work)
+	}
 }
 
 func (f *follower) closeTable() {

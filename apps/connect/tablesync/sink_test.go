@@ -99,6 +99,8 @@ type world struct {
 	next     int64
 	requests []Request
 	status   string
+	// steps has the work of each step that the sink has begun.
+	steps []string
 }
 
 var partition = connect.Partition{Topic: "t"}
@@ -152,6 +154,7 @@ func (w *world) runSink(records int) (err error) {
 			LastHeaders: func(context.Context, *connect.Record) ([]connect.Header, error) {
 				return w.log[len(w.log)-1].Headers, nil
 			},
+			BeginStep:    func(work string) { w.steps = append(w.steps, work) },
 			PrepareTopic: func(context.Context, connect.NewTopic) error { return nil },
 			Publish: func(_ context.Context, _ connect.NewTopic, _, value []byte, _ []connect.Header) error {
 				w.requests = append(w.requests, Request{})
@@ -223,6 +226,17 @@ func TestANewCopySkipsEarlierGenerations(t *testing.T) {
 	}
 	if !slices.Equal(w.copied.live, w.rows) || w.clock != 2 {
 		t.Errorf("readers see %v after %d readings", w.copied.live, w.clock)
+	}
+}
+
+func TestEachWriteOfACopyIsAStep(t *testing.T) {
+	w := &world{t: t, random: rand.New(rand.NewPCG(0, 0)), rows: []int64{1}}
+	w.copied.fails = func() bool { return false }
+	w.readAgain()
+	// The sink opens the copy, begins a generation, commits its rows and publishes them.
+	want := []string{"", "", "", "publishing " + Name{Table: "t"}.String(), ""}
+	if err := w.runSink(len(w.log)); err != nil || !slices.Equal(w.steps, want) {
+		t.Errorf("the steps are %q: %v", w.steps, err)
 	}
 }
 

@@ -98,18 +98,45 @@ func (r *report) setDetail(name, value string) {
 	})
 }
 
-// watchCall shows the detail "blocked" from blockedTime on, until its result is called.
-func (r *report) watchCall() (end func()) {
+// watchStep shows a detail from blockedTime on, until its result is called. work is as in
+// [connect.SinkTask.BeginStep].
+func (r *report) watchStep(work string) (end func()) {
+	name, fact := "blocked", "a write has not ended"
+	if work != "" {
+		name, fact = "busy", "it has been "+work
+	}
 	began, shown := time.Now(), make(chan struct{})
 	timer := time.AfterFunc(blockedTime, func() {
-		r.setDetail("blocked", "a write has not ended since "+began.UTC().Format(time.RFC3339))
+		r.setDetail(name, fact+" since "+began.UTC().Format(time.RFC3339))
 		close(shown)
 	})
 	return func() {
 		if !timer.Stop() {
 			<-shown
-			r.setDetail("blocked", "")
+			r.setDetail(name, "")
 		}
+	}
+}
+
+// callWatch times the steps of a sink's calls.
+type callWatch struct {
+	report *report
+	// endStep is nil between two calls.
+	endStep func()
+}
+
+func (w *callWatch) beginCall() (end func()) {
+	w.endStep = w.report.watchStep("")
+	return func() {
+		w.endStep()
+		w.endStep = nil
+	}
+}
+
+func (w *callWatch) beginStep(work string) {
+	if w.endStep != nil {
+		w.endStep()
+		w.endStep = w.report.watchStep(work)
 	}
 }
 

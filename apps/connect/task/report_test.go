@@ -1,6 +1,7 @@
 package task
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,15 +13,23 @@ func TestOnlyALongWriteIsShownAsBlocked(t *testing.T) {
 		expect := func(after time.Duration, want string) {
 			t.Helper()
 			time.Sleep(after)
-			if got := r.snapshot().Details["blocked"]; got != want {
-				t.Errorf("the detail is %q, want %q", got, want)
+			if got := fmt.Sprint(r.snapshot().Details); got != "map["+want+"]" {
+				t.Errorf("the details are %s, want %q", got, want)
 			}
 		}
-		end := r.watchCall()
+		watch := callWatch{report: &r}
+		end := watch.beginCall()
 		expect(9*time.Second, "")
-		expect(2*time.Second, "a write has not ended since 2000-01-01T00:00:00Z")
+		expect(2*time.Second, "blocked:a write has not ended since 2000-01-01T00:00:00Z")
+		for range 3 {
+			watch.beginStep("")
+			expect(9*time.Second, "")
+		}
+		watch.beginStep("publishing a")
+		expect(time.Minute, "busy:it has been publishing a since 2000-01-01T00:00:38Z")
 		end()
-		r.watchCall()()
+		watch.beginCall()()
+		watch.beginStep("")
 		expect(time.Minute, "")
 	})
 }

@@ -44,6 +44,7 @@ type sinkRun struct {
 	poller    polling.Poller
 	merges    merges
 	placement placement
+	watch     callWatch
 	// ending is the error of a bad or damaged record. It fails the task once the records before it are
 	// committed, so that an operator can step over that record alone.
 	ending error
@@ -73,7 +74,7 @@ func runSink(u *run) (err error) {
 	if err := u.fence(); err != nil {
 		return err
 	}
-	s := &sinkRun{}
+	s := &sinkRun{watch: callWatch{report: &u.report}}
 	if u.plan.Config.Has("errors.deadletterqueue.topic.name") {
 		s.originals = map[connect.Partition][]*kgo.Record{}
 	}
@@ -89,6 +90,7 @@ func runSink(u *run) (err error) {
 	t.OffsetsGroup = u.plan.Group
 	t.ReadBacklog = u.readBacklog
 	t.LastHeaders = u.lastHeaders
+	t.BeginStep = s.watch.beginStep
 	t.MayBeAhead = s.hasSetback()
 	for name, topic := range s.topics {
 		t.Partitions[name] = topic.Partitions
@@ -241,7 +243,7 @@ func (s *sinkRun) put(reading context.Context, fetches kgo.Fetches) error {
 		return err
 	}
 	s.unflushed += len(s.records)
-	defer s.report.watchCall()()
+	defer s.watch.beginCall()()
 	return s.sink.Put(s.work, s.records)
 }
 
@@ -361,7 +363,7 @@ func (s *sinkRun) flush() error {
 		return err
 	}
 	c := s.checkpoints()
-	defer s.report.watchCall()()
+	defer s.watch.beginCall()()
 	if err := s.sink.Flush(s.work, c); err != nil {
 		return err
 	}
