@@ -191,6 +191,7 @@ func (p *Parts) partitionOptions(l setting.Layers) partition.Options {
 		ResidentBytes:   residentBytes(l),
 		FetchBackoffMax: l.Millis("replica.fetch.backoff.ms"),
 		MemoryBytes:     p.MemoryBytes,
+		ReserveTopics:   l.Strings("disk.reserve.topics"),
 		Ledger:          new(bufpool.Ledger),
 		Producers:       p.Usage.Producers,
 		Rests:           true,

@@ -74,7 +74,7 @@ func (p *Partition) appendVerified(c stage.Context, from stage.Caller, m *messag
 // transaction also gets an entry in the index of aborted transactions.
 func (p *Partition) writeBatch(c stage.Context, b record.Batch, hasLetters bool, now time.Time) error {
 	a, aborts := p.producers.AbortedTxn(b)
-	class, disk := appendClass(&p.replica, b), vfs.SpaceState{}
+	class, disk := appendClass(&p.replica, b, p.carried.ReserveTopics), vfs.SpaceState{}
 	if hasLetters {
 		disk = vfs.SpaceOf(c.FS()).State()
 		class = p.letterRoom.class(class, disk, len(b))

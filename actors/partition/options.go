@@ -33,6 +33,8 @@ type Options struct {
 	FetchBackoffMax time.Duration
 	// MemoryBytes is the node's memory limit, of which copied records get a share; zero: 1 GiB.
 	MemoryBytes int64
+	// ReserveTopics is disk.reserve.topics: the topics that may use the disk's reserve.
+	ReserveTopics []string
 	// Ledger counts the copied records of all replicas of the node; nil: those of this one.
 	Ledger *bufpool.Ledger
 	// Producers counts and limits the producers of all replicas of the node; nil: there is no limit.

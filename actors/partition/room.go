@@ -16,9 +16,9 @@ import (
 const fullDiskDirtyRatio = 0.1
 
 // appendClass returns how much of a nearly full disk a batch may take.
-func appendClass(r *replica.Replica, b record.Batch) vfs.Class {
+func appendClass(r *replica.Replica, b record.Batch, reserveTopics []string) vfs.Class {
 	switch l := r.Leadership(); {
-	case l.Internal, l.TopicName == message.SchemasTopic:
+	case l.Internal, l.TopicName == message.SchemasTopic, slices.Contains(reserveTopics, l.TopicName):
 		return vfs.State
 	case b.Attributes().Has(record.Control):
 		return vfs.State

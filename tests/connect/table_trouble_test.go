@@ -4,7 +4,10 @@ package connect
 
 import (
 	"fmt"
+	"os/exec"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/troupe-broker/troupe/tests/broker"
@@ -17,7 +20,8 @@ func TestSyncCommandInTrouble(t *testing.T) {
 	t.Parallel()
 	server := servers.StartPostgres(t)
 	for name, test := range map[string]func(*syncUser){
-		"huge": testSyncOfAHugeRow, "limited": testSyncOfMySQLAboveATopicsLimit,
+		"huge": testSyncOfAHugeRow, "limited": testSyncOfMySQLAboveATopicsLimit, "outage": testSyncThroughAnOutage,
+		"filled": testSyncInAFolderThatAReleaseHasFilled, "packet": testSyncOfARowAboveTheTargetsLimit,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -77,4 +81,92 @@ func testSyncOfMySQLAboveATopicsLimit(u *syncUser) {
 	source.Run("DELETE FROM files WHERE id = 2")
 	u.expect(0, "will be read again", "table", "reread", "files", "-b", brokers)
 	u.awaitCopy("SELECT id FROM files", "1")
+}
+
+func testSyncOfARowAboveTheTargetsLimit(u *syncUser) {
+	server := servers.StartMariaDB(u.T, "--max-allowed-packet=1M")
+	target := server.CreateDatabase(u.T, "reports")
+	u.target = "mysql://root@" + server.Address() + "/reports"
+	u.inSource("CREATE TABLE files (id integer PRIMARY KEY, content text); INSERT INTO files VALUES (7, repeat('x', 3000000))")
+	u.expect(1, `public.files is stopped: the row {"id":7}.*max_allowed_packet.*1 stopped, 1 following`,
+		u.sync("--until-idle=1s")...)
+	if rows := target.Rows("SELECT item FROM orders"); fmt.Sprint(rows) != "[tea]" {
+		u.Errorf("the other table has %q", rows)
+	}
+}
+
+// TestSyncCommandWaitsForATransaction has a server of its own, since every new slot there waits.
+func TestSyncCommandWaitsForATransaction(t *testing.T) {
+	t.Parallel()
+	u := newSyncUser(t, servers.StartPostgres(t), "waiting")
+	open, err := u.server.Connect(t, u.name).Begin(t.Context())
+	must(t, err)
+	_, err = open.Exec(t.Context(), "SELECT txid_current()")
+	must(t, err)
+	p := startProcess(t, func() *exec.Cmd { return u.command(u.sync()...) })
+	u.awaitStatus("SOURCE, snapshot: waits for open transactions to end")
+	must(t, open.Rollback(t.Context()))
+	u.awaitOutput(p, allFollowing, 1)
+}
+
+func (u *syncUser) awaitStatus(text string, flags ...string) {
+	u.Helper()
+	wait.Equal(u.T, patience, "", func() string {
+		out, _ := u.command(append([]string{"table", "status"}, flags...)...).CombinedOutput() // any exit code will do
+		return lacks(string(out), text)
+	})
+}
+
+// mountSmallDisk returns the directory of a disk with 32 MiB.
+func (u *syncUser) mountSmallDisk() string {
+	dir := u.TempDir()
+	err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=32m")
+	broker.Need(u.T, err != nil, fmt.Sprintf("a small disk cannot be mounted (%v): run the test as root", err))
+	u.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
+	return dir
+}
+
+func (u *syncUser) setTargetUp(isUp bool) {
+	sql(u.T, u.server, fmt.Sprintf(`ALTER DATABASE %s_copy ALLOW_CONNECTIONS %v;
+		SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '%[1]s_copy'`, u.name, isUp))
+}
+
+// addMegabytes inserts rows that do not compress, in a transaction for each megabyte.
+func (u *syncUser) addMegabytes(count int) {
+	u.inSource(strings.Repeat(`INSERT INTO orders SELECT (SELECT max(id) FROM orders) + n,
+		(SELECT string_agg(md5(concat(random(), n, part)), '') FROM generate_series(1, 3200) part)
+		FROM generate_series(1, 10) n;`, count))
+}
+
+func testSyncThroughAnOutage(u *syncUser) {
+	dir := "--dir=" + u.mountSmallDisk()
+	p := u.start(dir)
+	u.inTarget("INSERT INTO orders VALUES (0, 'gone after another reading')")
+	u.setTargetUp(false)
+	u.addMegabytes(40)
+	u.awaitStatus("SOURCE, backlog: the source is paused, since", dir)
+	u.setTargetUp(true)
+	u.awaitCopy("SELECT count(*) FROM orders", "402")
+	u.awaitOutput(p, allFollowing, 2)
+}
+
+func testSyncInAFolderThatAReleaseHasFilled(u *syncUser) {
+	const release = "bf398504"
+	built, err := exec.Command("../releases/build", release).Output()
+	must(u.T, err)
+	dir := "--dir=" + u.mountSmallDisk()
+	old := startProcess(u.T, func() *exec.Cmd {
+		c := u.command(u.sync(dir, "--log-level=warn")...)
+		c.Path = filepath.Join(strings.TrimSpace(string(built)), release)
+		return c
+	})
+	u.awaitOutput(old, allFollowing, 1)
+	u.inTarget("INSERT INTO orders VALUES (0, 'gone after another reading')")
+	u.setTargetUp(false)
+	u.addMegabytes(40)
+	u.awaitOutput(old, "the disk has reached its reserve", 1)
+	old.Kill()
+	u.setTargetUp(true)
+	u.expect(0, allFollowing, u.sync(dir, "--until-idle=1s")...)
+	u.awaitCopy("SELECT count(*) FROM orders", "402")
 }

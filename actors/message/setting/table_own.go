@@ -36,6 +36,9 @@ var brokerOwn = []Setting{
 		Doc: "Free disk space at which records are refused with a retriable error. It is kept for replication, " +
 			"offset commits, metadata, retention and compaction. -1 stands for a 16th of the disk, at most 2 " +
 			"GiB. Other values are clamped to between 1 MiB and half of the disk."},
+	{Name: "disk.reserve.topics", Type: List, Default: "", TroupeOnly: true,
+		Doc: "Topics that take records below disk.reserve.bytes, as __consumer_offsets does. List only small " +
+			"topics that consumers need to go on, such as the offsets of connectors."},
 	{Name: "journal.file.bytes", Type: Long, Default: "67108864", Min: 1 << 16, MinSet: true, Max: 1 << 32, MaxSet: true, TroupeOnly: true,
 		Doc:       "Size of a journal file. The journal makes small appends of many partitions durable with one sync.",
 		SimValues: []string{"65536", "1048576"}},

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -20,6 +21,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/state"
 	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/sdk"
 )
@@ -30,6 +32,8 @@ const (
 	// trimInterval is the time between two deletions of the records that the target has. The summary
 	// is saved at least as often.
 	trimInterval = 10 * time.Second
+	// pausedTrimInterval replaces it while the source waits for room.
+	pausedTrimInterval = time.Second
 	// summaryBytesMax has room for all tables that the two tasks list.
 	summaryBytesMax = 8 << 20
 )
@@ -45,6 +49,7 @@ type embedded struct {
 	lock      io.Closer
 	broker    Broker
 	cluster   *state.Cluster
+	backlog   *backlog
 	trimmedAt time.Time
 	// trimmed has the offsets of the last deletion.
 	trimmed kadm.Offsets
@@ -136,7 +141,10 @@ func (e *embedded) remove(ctx context.Context, hasFolder bool) error {
 }
 
 // brokerSettings limits records by age but not by size. A size below that of a table would keep a
-// slow target from ever getting all of it.
+// slow target from ever getting all of it. The [backlog] pauses the source instead.
+//
+// The sink's commits and requests may use the disk's reserve. Only committed records are deleted, so
+// a full disk would otherwise stay full.
 func (e *embedded) brokerSettings(login plain.Auth) map[string]string {
 	users := fmt.Sprintf("org.apache.kafka.common.security.plain.PlainLoginModule required user_%s=%q;",
 		login.User, login.Pass)
@@ -144,7 +152,8 @@ func (e *embedded) brokerSettings(login plain.Auth) map[string]string {
 		"listeners": "SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms": "PLAIN", "http.listener": "",
 		"listener.name.sasl_plaintext.plain.sasl.jaas.config": users, "log.dirs": e.folder.path(brokerDir),
 		"log.level": strings.ToLower(e.logLevel), "auto.create.topics.enable": "false",
-		"log.retention.hours": "72", "log.retention.check.interval.ms": "30000",
+		"log.retention.hours": "72", "log.retention.check.interval.ms": "10000", "log.initial.task.delay.ms": "1000",
+		"disk.reserve.topics": e.group + "-offsets," + tablesync.RequestTopic(e.group),
 		"log.roll.ms": "600000", "log.segment.bytes": "68157440", // above the largest record
 		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
 	}
@@ -163,6 +172,10 @@ func (e *embedded) runBroker(ctx context.Context) (err error) {
 	}
 	return e.withClient(client, func(cluster *state.Cluster) error {
 		e.cluster = cluster
+		e.backlog = &backlog{folder: e.folder, measure: func(ctx context.Context) (usage, error) {
+			return measureUsage(ctx, cluster, e.pipeline.name)
+		}}
+		e.env.Catalog.Connectors = e.backlog.limitSources(e.env.Catalog.Connectors)
 		defer e.trim(context.WithoutCancel(ctx))
 		return e.runConnectors(ctx, cluster, "in "+string(e.folder), e.tend)
 	})
@@ -175,10 +188,11 @@ func (e *embedded) tend(ctx context.Context, v view) (bool, error) {
 		return false, errors.New("the embedded broker has failed")
 	default:
 	}
-	if time.Since(e.trimmedAt) >= trimInterval {
+	if age := time.Since(e.trimmedAt); age >= trimInterval || (age >= pausedTrimInterval && e.backlog.isPaused.Load()) {
 		e.trim(ctx)
 	}
-	if err := e.saveSummary(v); err != nil {
+	// After another program has filled the disk, the sync must go on to make room.
+	if err := e.saveSummary(v); err != nil && !errors.Is(err, syscall.ENOSPC) {
 		return false, err
 	}
 	return e.folder.forwardRequests(ctx, e.cluster)
@@ -193,10 +207,13 @@ func (e *embedded) saveSummary(v view) error {
 	}
 	e.savedPhases = phases
 	e.summary.Errors = v.errors
+	e.summary.Notes = v.delays()
 	if len(v.tables.Tables) > 0 {
 		e.summary.Tables = v.tables.Details(summaryBytesMax)
 	}
-	if age < trimInterval && maps.Equal(last.Tables, e.summary.Tables) && slices.Equal(last.Errors, v.errors) {
+	isSame := maps.Equal(last.Tables, e.summary.Tables) && slices.Equal(last.Errors, v.errors) &&
+		slices.Equal(last.Notes, e.summary.Notes)
+	if age < trimInterval && isSame {
 		return nil
 	}
 	e.summary.Time = time.Now()

@@ -49,6 +49,8 @@ type summary struct {
 	Time    time.Time `json:"time"`
 	// Errors are from the tasks that are failed.
 	Errors []string `json:"errors,omitempty"`
+	// Notes say what the tasks are waiting for.
+	Notes []string `json:"notes,omitempty"`
 	// Tables has the form of a task's details.
 	Tables map[string]string `json:"tables,omitempty"`
 }

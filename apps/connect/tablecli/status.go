@@ -55,16 +55,20 @@ func (p *place) printStatus(out io.Writer) error {
 		if isRunning {
 			s.Errors = []string{"the sync's process does not report"}
 		}
+		s.Notes = nil
 		tables = s.haltedTables(tablestatus.Stopped, s.Errors[0])
 	}
 	if p.isJSON {
 		err = printJSON(out, map[string]any{"name": s.Name, "source": s.Source, "target": s.Target,
 			"running": isRunning, "errors": append([]string{}, s.Errors...), "phases": tables.Counts(),
-			"tables": tables.Rows(time.Now())})
+			"tables": tables.Rows(time.Now()), "notes": append([]string{}, s.Notes...)})
 	} else {
 		phases := cmp.Or(tables.Counts().String(), "no tables")
 		head := fmt.Sprintf("%s: %s to %s, %s", s.Name, s.Source, s.Target, phases)
-		fmt.Fprintf(out, "%s\n\n", text.Escape(head))
+		for _, line := range append([]string{head}, s.Notes...) {
+			fmt.Fprintln(out, text.Escape(line))
+		}
+		fmt.Fprintln(out)
 		err = tables.Print(out, time.Now())
 	}
 	if trouble := cmp.Or(strings.Join(s.Errors, "\n"), tables.Trouble()); trouble != "" {

@@ -54,6 +54,18 @@ func newView(statuses []worker.Status) view {
 	return v
 }
 
+// delays returns the notes that say what a task is waiting for.
+func (v view) delays() (notes []string) {
+	for _, side := range []string{"SOURCE", "TARGET"} {
+		for _, detail := range []string{"starting", "snapshot", tablestatus.Backlog, "outage", "blocked", "busy"} {
+			if name := side + ", " + detail; v.notes[name] != "" {
+				notes = append(notes, name+": "+v.notes[name])
+			}
+		}
+	}
+	return notes
+}
+
 // lookUp also returns a table that a side has not reported, or has only counted.
 func lookUp(side tablestatus.Syncs, name string) tablestatus.Sync {
 	if t, isListed := side.Tables[name]; isListed {

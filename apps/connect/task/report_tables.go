@@ -44,7 +44,8 @@ func (t *syncedTables) setDetail(name, value string) bool {
 // noteHalt follows the task's status, since a halted task cannot report on its tables.
 func (t *syncedTables) noteHalt(status *state.Status) {
 	var halt tablestatus.Sync
-	switch delayed := cmp.Or(status.Details["outage"], status.Details["blocked"], status.Details["busy"]); {
+	details := status.Details
+	switch delayed := cmp.Or(details["outage"], details["blocked"], details["busy"], details[tablestatus.Backlog]); {
 	case status.State == state.Failed:
 		halt = tablestatus.Sync{Phase: tablestatus.Stopped, Cause: "its task has failed"}
 	case status.State == state.Paused:
