@@ -131,7 +131,9 @@ func (s *Sync) holdOf(t *SyncedTable) *hold {
 
 // IsHeld reports whether a bad row has stopped a table. [Sync.AnswerRequests] outdates it after a
 // pause. A source can do so earlier, as after a migration.
-func (s *Sync) IsHeld(t *SyncedTable) bool { return t.Phase == tablestatus.Stopped && s.holdOf(t) != nil }
+func (s *Sync) IsHeld(t *SyncedTable) bool {
+	return t.Phase == tablestatus.Stopped && s.holdOf(t) != nil
+}
 
 func (s *Sync) retryHeld() {
 	for t, h := range s.requests.holds {

@@ -154,7 +154,7 @@ func (e *embedded) brokerSettings(login plain.Auth) map[string]string {
 		"log.level": strings.ToLower(e.logLevel), "auto.create.topics.enable": "false",
 		"log.retention.hours": "72", "log.retention.check.interval.ms": "10000", "log.initial.task.delay.ms": "1000",
 		"disk.reserve.topics": e.group + "-offsets," + tablesync.RequestTopic(e.group),
-		"log.roll.ms": "600000", "log.segment.bytes": "68157440", // above the largest record
+		"log.roll.ms":         "600000", "log.segment.bytes": "68157440", // above the largest record
 		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
 	}
 }

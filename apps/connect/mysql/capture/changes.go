@@ -80,8 +80,8 @@ func (s *source) applyRows(ctx context.Context, e *binlog.Event, kind binlog.Kin
 		return nil
 	case m == nil:
 		return &undecodable{cause: errors.New("the binlog has rows without a table map")}
-	case s.syncer != nil:
-		if isAdmitted, err := s.syncer.admitRows(m, e, kind); !isAdmitted {
+	case s.tracker != nil:
+		if isAdmitted, err := s.tracker.admitRows(m, e, kind); !isAdmitted {
 			return err
 		}
 	case !m.isCaptured, m.table == nil && s.snapshots.leavesToSnapshot(m.name):

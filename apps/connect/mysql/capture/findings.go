@@ -35,7 +35,7 @@ func (s *source) reportFindings(ctx context.Context) error {
 	if variables.omitsReplicated() {
 		s.status.warn("replica", replicaRemedy)
 	}
-	if variables.logsCascades() || s.syncer != nil {
+	if variables.logsCascades() || s.tracker != nil {
 		return nil
 	}
 	return s.reportCascades(ctx)

@@ -28,8 +28,8 @@ type source struct {
 	tables    *definitions
 	snapshots *snapshots
 	status    *reporter
-	// syncer is nil without table.sync.
-	syncer *syncer
+	// tracker is nil without table.sync.
+	tracker *tracker
 
 	// at is the position after the records so far. Its GTIDs are brought up to gtids by a flush.
 	at    position
@@ -81,8 +81,8 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 	case err != nil:
 		err = cmp.Or(context.Cause(s.feed.Life), s.withRemedy(err))
 		return nil, errors.Join(err, s.Close())
-	case s.syncer != nil:
-		s.feed.Spawn(func() error { return s.withRemedy(s.syncer.keepEqual(s.feed.Life)) })
+	case s.tracker != nil:
+		s.feed.Spawn(func() error { return s.withRemedy(newSyncer(s).keepEqual(s.feed.Life)) })
 	default:
 		s.feed.Spawn(func() error { return s.withRemedy(s.run(s.feed.Life)) })
 	}

@@ -39,7 +39,7 @@ func (s *source) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if s.syncer != nil {
+	if s.tracker != nil {
 		return s.reportFindings(ctx)
 	}
 	if stored != nil {
@@ -70,7 +70,7 @@ func (s *source) readServer(ctx context.Context) (err error) {
 		s.tables.guards, err = readGuards(s.options.Prefix, s.task.Offsets)
 	}
 	if err == nil && s.options.syncsTables {
-		s.syncer, err = newSyncer(s)
+		s.tracker, err = newTracker(s.tables, s.events, func(name schema.Name) { s.snapshots.view.noteChange(name) })
 	}
 	return err
 }
@@ -128,7 +128,7 @@ func (s *source) resume(ctx context.Context, stored connect.Fields, known scope)
 	if err == nil {
 		_, err = s.loadDefinitions(ctx, isMoved)
 	}
-	if s.syncer != nil {
+	if s.tracker != nil {
 		if isMoved || s.log.hasIgnoredGTIDs {
 			s.at.Sync = ""
 		}
@@ -208,8 +208,8 @@ func (s *source) planAgain(ctx context.Context) error {
 func (s *source) bridgeGap(ctx context.Context, err error) error {
 	cause := gapOf(err)
 	switch {
-	case cause != "" && s.syncer != nil:
-		s.syncer.outdateAll(string(cause))
+	case cause != "" && s.tracker != nil:
+		s.tracker.outdateAll(string(cause))
 	case cause == "" || !s.options.hasMode("when_needed", "always"):
 		return err
 	default:

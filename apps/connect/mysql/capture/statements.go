@@ -30,13 +30,17 @@ func (s *source) applyStatement(ctx context.Context, e *binlog.Event) error {
 		return nil
 	}
 	switch statement := s.tables.dialect.Parse(&q); {
-	case s.syncer != nil:
-		return s.syncer.syncStatement(e, statement)
+	case statement.Kind == schema.KindDML && s.tracker != nil:
+		return s.tracker.takeDML(statement)
 	case statement.Kind == schema.KindDML:
 		return s.refuseDML(ctx, statement)
 	case x.isResumed: // DDL comes before the rows of its transaction
+	case statement.Kind == schema.KindTruncate && s.tracker != nil:
+		s.tracker.takeTruncate(statement)
 	case statement.Kind == schema.KindTruncate:
 		return s.applyTruncate(e, statement.Tables)
+	case s.tracker != nil:
+		s.tracker.takeDDL(s.followDDL(e, statement))
 	default:
 		s.programs = nil
 		return s.applyDDL(e, statement)
@@ -69,20 +73,28 @@ func (s *source) applyTruncate(e *binlog.Event, names []schema.Name) error {
 }
 
 // followDDL brings the definitions past a statement.
+func (s *definitions) followDDL(statement *schema.Statement) (*migration, []schema.Change) {
+	m := newMigration(s, statement)
+	changes := s.applyGuarded(statement)
+	for _, c := range changes {
+		m.trace(c)
+	}
+	for _, name := range m.names {
+		m.carryNames(name)
+	}
+	return m, changes
+}
+
+// followDDL also brings the table maps, the schema events and the snapshots past a statement.
 func (s *source) followDDL(e *binlog.Event, statement *schema.Statement) *migration {
-	m := newMigration(s.tables, statement)
-	changes := s.tables.applyGuarded(statement)
+	m, changes := s.tables.followDDL(statement)
 	if len(changes) > 0 {
 		s.transaction.hasDDL = true
 		clear(s.mapped)
 	}
 	s.addSchemaEvents(statement, changes, s.sourceAt(e, &table{}))
 	for _, c := range changes {
-		m.trace(c)
 		s.snapshots.followChange(c)
-	}
-	for _, name := range m.names {
-		m.carryNames(name)
 	}
 	return m
 }

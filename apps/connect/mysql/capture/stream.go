@@ -224,8 +224,8 @@ func (s *source) applyEvent(ctx context.Context, e *binlog.Event, isUndone bool)
 	case binlog.Unknown:
 		err = &undecodable{cause: fmt.Errorf("the binlog has an event of the unknown type %d", e.EventType)}
 	}
-	if err != nil && s.syncer != nil {
-		err = s.syncer.contain(err)
+	if err != nil && s.tracker != nil {
+		err = s.tracker.contain(err)
 	}
 	if err == nil {
 		x.event++

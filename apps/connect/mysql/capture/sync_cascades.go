@@ -58,7 +58,7 @@ func foldedName(n schema.Name) schema.Name {
 
 // childrenOf returns the tables into which a parent cascades. For the zero name it returns the
 // tables whose parents are unknown.
-func (y *syncer) childrenOf(parent schema.Name) []*syncedTable {
+func (y *tracker) childrenOf(parent schema.Name) []*syncedTable {
 	if y.children == nil {
 		y.children = map[schema.Name][]*syncedTable{}
 		for _, t := range y.synced {
@@ -77,7 +77,7 @@ func (y *syncer) childrenOf(parent schema.Name) []*syncedTable {
 }
 
 // followCascades takes an update or a delete of any table, captured or not.
-func (y *syncer) followCascades(m *mappedTable, e *binlog.Event, kind binlog.Kind) {
+func (y *tracker) followCascades(m *mappedTable, e *binlog.Event, kind binlog.Kind) {
 	for _, t := range y.childrenOf(schema.Name{}) {
 		y.missChange(t, "a changed foreign key may have cascaded")
 	}
@@ -92,7 +92,7 @@ func (y *syncer) followCascades(m *mappedTable, e *binlog.Event, kind binlog.Kin
 }
 
 // mayWrite reports whether an event may be the [schema.Write] with a column.
-func (y *syncer) mayWrite(m *mappedTable, e *binlog.Event, kind binlog.Kind, column string) bool {
+func (y *tracker) mayWrite(m *mappedTable, e *binlog.Event, kind binlog.Kind, column string) bool {
 	if kind == binlog.Delete || column == "" {
 		return kind == binlog.Delete && column == ""
 	}
@@ -105,7 +105,7 @@ func (y *syncer) mayWrite(m *mappedTable, e *binlog.Event, kind binlog.Kind, col
 }
 
 // doubtCauses marks the tables to whose causes DDL may add, by a foreign key or by a new name.
-func (y *syncer) doubtCauses(statement *schema.Statement) {
+func (y *tracker) doubtCauses(statement *schema.Statement) {
 	if y.logsCascades || statement.Kind != schema.KindTable {
 		return
 	}
@@ -130,18 +130,27 @@ func (y *syncer) refreshCauses(ctx context.Context) error {
 			continue
 		}
 		found, err := y.inspectAtPosition(ctx, t)
-		switch {
-		case err == nil:
-			t.facts.Causes = found.causes
-			t.facts.HasUnknownCauses = false
-			y.storeFacts(t)
-		case errors.Is(err, errStale):
+		if errors.Is(err, errStale) {
 			return y.streamToEnd(ctx)
-		case isRequestFault(err):
-			y.outdate(t, err.Error())
-		default:
+		}
+		if err := y.takeCauses(t, found.causes, err); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// takeCauses takes the result of reading a table's causes. It returns an error that concerns all tables.
+func (y *tracker) takeCauses(t *syncedTable, causes []schema.Write, err error) error {
+	switch {
+	case err == nil:
+		t.facts.Causes = causes
+		t.facts.HasUnknownCauses = false
+		y.storeFacts(t)
+	case isRequestFault(err):
+		y.outdate(t, err.Error())
+	default:
+		return err
 	}
 	return nil
 }

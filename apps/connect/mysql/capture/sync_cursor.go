@@ -15,16 +15,18 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/mysql/values"
 )
 
+// supersededMax bounds the memory of a cursor.
+const supersededMax = 1 << 19
+
 // cursor reads a table with one query, which sees it exactly as it was at the generation's
 // beginning. The stream goes on between its rows. A restart or a waiting migration ends it.
 type cursor struct {
 	table *table
-	db    *mysql.Conn
 	rows  *mysql.Rows
 	// life ends with errStale when DDL waits for the table.
-	life    context.Context
-	end     context.CancelCauseFunc
-	watcher sync.WaitGroup
+	life context.Context
+	// close ends the query and its session.
+	close func()
 	// superseded has the keys that have had events, so their rows in the query are out of date.
 	superseded map[[sha256.Size]byte]bool
 	// missed is empty, or the cause for which the table has taken no further events.
@@ -32,17 +34,28 @@ type cursor struct {
 }
 
 func (t *syncedTable) closeCursor() {
-	c := t.cursor
-	if c == nil {
-		return
+	if c := t.cursor; c != nil {
+		t.cursor = nil
+		c.close()
 	}
-	t.cursor = nil
-	if c.rows != nil {
-		c.rows.Close()
+}
+
+// startQuery takes over a session that sees the table.
+func (c *cursor) startQuery(ctx context.Context, o *options, db *mysql.Conn) (err error) {
+	var watcher sync.WaitGroup
+	life, end := context.WithCancelCause(ctx)
+	c.life = life
+	c.rows, err = db.Stream(life, selectRows(c.table.Table, &order{definition: c.table.definition}, ""))
+	watcher.Go(func() { end(o.awaitWaiter(life, c.table.name)) })
+	c.close = func() {
+		if c.rows != nil {
+			c.rows.Close()
+		}
+		db.Close()
+		end(nil)
+		watcher.Wait()
 	}
-	c.db.Close()
-	c.end(nil)
-	c.watcher.Wait()
+	return err
 }
 
 // openCursor streams up to the place that the table's new cursor sees.
@@ -65,12 +78,9 @@ func (y *syncer) openCursor(ctx context.Context, t *syncedTable, described *tabl
 		return errStale
 	}
 	if err == nil {
-		c := &cursor{table: described, db: y.snapshots.view.Conn, superseded: map[[sha256.Size]byte]bool{}}
+		t.cursor = &cursor{table: described, superseded: map[[sha256.Size]byte]bool{}}
+		err = t.cursor.startQuery(ctx, y.options, y.snapshots.view.Conn)
 		y.snapshots.view = nil
-		t.cursor = c
-		c.life, c.end = context.WithCancelCause(ctx)
-		c.rows, err = c.db.Stream(c.life, selectRows(described.Table, &order{definition: described.definition}, ""))
-		c.watcher.Go(func() { c.end(y.options.awaitWaiter(c.life, t.name)) })
 	}
 	return cmp.Or(y.ruleOutDDL(ctx, from, withParents(t.name, t.facts.Causes)), err)
 }
@@ -98,7 +108,7 @@ func (y *syncer) openExactView(ctx context.Context, t *syncedTable) error {
 	if err != nil {
 		return err
 	}
-	return y.catchUp(ctx, place)
+	return y.source.catchUp(ctx, place)
 }
 
 // beginLocked keeps writers from a table while the view begins. Overlapping writers can starve a
@@ -164,21 +174,16 @@ func (y *syncer) finishCursor(t *syncedTable) error {
 		return cmp.Or(context.Cause(c.life), err)
 	}
 	y.endReading(t)
-	if c.missed != "" {
-		t.needsCursor = true
-		y.outdate(t, c.missed)
-	}
 	return nil
 }
 
 // supersede notes the keys of an event's rows. The query cannot have the key of an insert, unless
 // an earlier event has removed that key.
 func (c *cursor) supersede(m *mappedTable, e *binlog.Event, kind binlog.Kind) error {
-	const keysMax = 1 << 19
 	if kind == binlog.Insert {
 		return nil
 	}
-	if len(c.superseded) >= keysMax {
+	if len(c.superseded) >= supersededMax {
 		return errors.New("too many of its rows changed while it was read")
 	}
 	return m.visitRows(e, kind, func(before, _ []core.Cell) { c.superseded[keyDigest(m.table, before)] = true })

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
@@ -49,7 +47,7 @@ func (t *syncedTable) progress() (p chunkProgress) {
 
 func (y *syncer) storeProgress(t *syncedTable, b border, seen binlog.Place) {
 	seen.GTIDs = ""
-	encoded, _ := json.Marshal(chunkProgress{b, seen, y.log.identity}) // it has only types of JSON
+	encoded, _ := json.Marshal(chunkProgress{b, seen, y.source.log.identity}) // it has only types of JSON
 	y.generations.Remember(t.SyncedTable, t.Facts, encoded)
 }
 
@@ -89,25 +87,7 @@ func (y *syncer) takeTurn(ctx context.Context, t *syncedTable, phase tablestatus
 		return nil
 	}
 	y.snapshots.closeView()
-	if t.cursor != nil {
-		y.outdate(t, "its reading was interrupted")
-	}
-	switch {
-	case errors.Is(err, errStale):
-		t.delays++
-		t.retryAt = time.Now().Add(syncTick << min(t.delays, 6))
-	case !isRequestFault(err):
-		return err
-	case y.synced[t.name] != t:
-	case t.faults == 0: // the definition from the catalog may help
-		t.faults++
-		t.retryAt = time.Now().Add(idleTick)
-		y.auditAt = time.Time{}
-		y.outdate(t, err.Error())
-	default:
-		y.stop(t, err)
-	}
-	return nil
+	return y.failTurn(t, err)
 }
 
 func (y *syncer) readPart(ctx context.Context, t *syncedTable) error {
@@ -132,7 +112,7 @@ func (y *syncer) beginGeneration(ctx context.Context, t *syncedTable) error {
 	definition := withFormerNames(found.definition, y.tables.history.Table(t.name))
 	definition.Name = t.name
 	y.tables.history.Put(definition)
-	clear(y.mapped)
+	clear(y.source.mapped)
 	described, shape, err := y.describeShape(t)
 	if err != nil {
 		return requestFault{err}
@@ -163,9 +143,8 @@ type page struct {
 }
 
 func (y *syncer) copyChunk(ctx context.Context, t *syncedTable) error {
-	described, _, err := y.describeShape(t)
-	if err != nil || pagingKey(described.definition) == nil {
-		y.outdate(t, "it was altered while it was read")
+	described := y.describeChunks(t)
+	if described == nil {
 		return nil
 	}
 	p, fault := y.queryPage(ctx, t, described)
@@ -191,7 +170,7 @@ func (y *syncer) copyChunk(ctx context.Context, t *syncedTable) error {
 		y.storeProgress(t, p.end, seen)
 		return nil
 	}
-	if err := y.catchUp(ctx, seen); err != nil {
+	if err := y.source.catchUp(ctx, seen); err != nil {
 		return err
 	}
 	y.endReading(t)
@@ -201,15 +180,9 @@ func (y *syncer) copyChunk(ctx context.Context, t *syncedTable) error {
 func (y *syncer) addRead(ctx context.Context, t *table, row []core.Cell, source *connect.Struct) error {
 	y.events.Add(t.Table, cdc.Read, nil, row, source)
 	if y.events.IsFull() {
-		return y.flush(ctx)
+		return y.source.flush(ctx)
 	}
 	return nil
-}
-
-func (y *syncer) endReading(t *syncedTable) {
-	t.closeCursor()
-	t.faults = 0
-	y.generations.End(t.SyncedTable)
 }
 
 // queryPage holds the rows in memory, so that its transaction never waits for the broker.

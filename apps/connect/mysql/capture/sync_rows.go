@@ -12,7 +12,7 @@ import (
 
 // admitRows handles the effects of an event on generations, and reports whether its rows become
 // events. The mapped table then has its decoders.
-func (y *syncer) admitRows(m *mappedTable, e *binlog.Event, kind binlog.Kind) (bool, error) {
+func (y *tracker) admitRows(m *mappedTable, e *binlog.Event, kind binlog.Kind) (bool, error) {
 	if kind != binlog.Insert {
 		y.followCascades(m, e, kind)
 	}
@@ -20,7 +20,7 @@ func (y *syncer) admitRows(m *mappedTable, e *binlog.Event, kind binlog.Kind) (b
 	if t == nil {
 		return false, nil
 	}
-	y.snapshots.view.noteChange(t.name)
+	y.noteChange(t.name)
 	switch {
 	case !t.TakesEvents(), t.cursor != nil && t.cursor.missed != "":
 		return false, nil
@@ -42,11 +42,11 @@ func (y *syncer) admitRows(m *mappedTable, e *binlog.Event, kind binlog.Kind) (b
 }
 
 // matchLayout gives a mapped table its layout, if its rows have the definition in the history.
-func (y *syncer) matchLayout(m *mappedTable) (err error) {
+func (y *tracker) matchLayout(m *mappedTable) (err error) {
 	if m.definition != nil {
 		return nil
 	}
-	m.logged, err = m.event.TableMap(y.log.IsMariaDB)
+	m.logged, err = m.event.TableMap(y.tables.dialect.IsMariaDB)
 	if err == nil {
 		m.layout, err = binlog.NewLayout(m.logged)
 	}
@@ -91,7 +91,7 @@ func (m *mappedTable) visitRows(e *binlog.Event, kind binlog.Kind, visit func(be
 }
 
 // contain turns a change that cannot be decoded into new generations. It returns other errors.
-func (y *syncer) contain(err error) error {
+func (y *tracker) contain(err error) error {
 	fault, isUndecodable := errors.AsType[*undecodable](err)
 	if !isUndecodable {
 		return err

@@ -13,7 +13,7 @@ import (
 )
 
 // describeShape describes a table at the position, for the rows of a query.
-func (y *syncer) describeShape(t *syncedTable) (*table, *tablesync.Shape, error) {
+func (y *tracker) describeShape(t *syncedTable) (*table, *tablesync.Shape, error) {
 	definition := y.tables.history.Table(t.name)
 	if definition.Unknown != "" {
 		return nil, nil, errors.New(definition.Unknown)

@@ -4,38 +4,34 @@ import (
 	"time"
 
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
-	"github.com/troupe-broker/troupe/apps/connect/mysql/binlog"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 )
 
-// syncStatement follows any statement but those that steer transactions.
-func (y *syncer) syncStatement(e *binlog.Event, statement *schema.Statement) error {
-	tables := statement.Tables
-	switch {
-	case statement.Kind == schema.KindDML:
-		if len(tables) == 1 && tables[0].Database == "mysql" { // such as the heartbeat of RDS
-			return nil
-		}
-		if len(y.tables.applyGuarded(statement)) > 0 { // CREATE TABLE ... SELECT
-			y.listTables(true)
-		}
-		// Triggers can lead to any table, and the catalog shows neither hidden nor former triggers.
-		return &undecodable{cause: errStatement}
-	case y.transaction.isResumed: // DDL comes before the rows of its transaction
-	case statement.Kind != schema.KindTruncate:
-		y.syncDDL(e, statement)
-	case len(tables) == 0:
-		y.outdateAll("the table of a TRUNCATE cannot be read")
-	case y.find(tables[0]) != nil:
-		y.outdate(y.find(tables[0]), "truncated")
+// takeDML takes a write that is logged as a statement.
+func (y *tracker) takeDML(statement *schema.Statement) error {
+	if tables := statement.Tables; len(tables) == 1 && tables[0].Database == "mysql" { // such as the heartbeat of RDS
+		return nil
 	}
-	return nil
+	if len(y.tables.applyGuarded(statement)) > 0 { // CREATE TABLE ... SELECT
+		y.listTables(true)
+	}
+	// Triggers can lead to any table, and the catalog shows neither hidden nor former triggers.
+	return &undecodable{cause: errStatement}
 }
 
-func (y *syncer) syncDDL(e *binlog.Event, statement *schema.Statement) {
+func (y *tracker) takeTruncate(statement *schema.Statement) {
+	if len(statement.Tables) == 0 {
+		y.outdateAll("the table of a TRUNCATE cannot be read")
+	} else if t := y.find(statement.Tables[0]); t != nil {
+		y.outdate(t, "truncated")
+	}
+}
+
+// takeDDL takes a statement that the definitions have followed.
+func (y *tracker) takeDDL(m *migration) {
+	statement := m.statement
 	y.doubtCauses(statement)
-	m := y.followDDL(e, statement)
 	if len(m.names) == 0 {
 		return
 	}
@@ -60,7 +56,7 @@ func (y *syncer) syncDDL(e *binlog.Event, statement *schema.Statement) {
 }
 
 // migrate keeps a table's generation only if the statement is proven to be harmless.
-func (y *syncer) migrate(t *syncedTable, m *migration, name schema.Name) {
+func (y *tracker) migrate(t *syncedTable, m *migration, name schema.Name) {
 	if !t.TakesEvents() {
 		return
 	}

@@ -15,7 +15,7 @@ import (
 
 // listTables makes the synced tables those of the history. isLogged is set if the log has shown
 // where the new tables come from.
-func (y *syncer) listTables(isLogged bool) {
+func (y *tracker) listTables(isLogged bool) {
 	lost := y.lostGuard()
 	y.children = nil
 	byTopic := map[string]*syncedTable{}
@@ -65,7 +65,7 @@ var temporaryAffix = sync.OnceValue(func() *regexp.Regexp {
 
 // lostGuard joins the guards of the tables that are gone or unknown. A new table of unknown origin
 // may be any of them under another name.
-func (y *syncer) lostGuard() (lost guard) {
+func (y *tracker) lostGuard() (lost guard) {
 	for name := range y.synced {
 		if t := y.tables.history.Table(name); (t == nil || t.Unknown != "") && y.options.captures(name) {
 			lost.Columns = append(lost.Columns, y.tables.guards.of(name).Columns...)
