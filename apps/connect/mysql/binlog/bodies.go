@@ -95,6 +95,15 @@ const tableIDBytes, flagsBytes = 6, 2
 // TableID returns the number by which rows refer to their table map.
 func (e *Event) TableID() uint64 { return (&cursor{rest: e.Body}).number(tableIDBytes) }
 
+// LogsCascades reports whether the log also has the rows that foreign keys have changed because of
+// an event's rows. That depends on the server that made the change, which can be an older primary.
+func (e *Event) LogsCascades(isMariaDB bool) bool {
+	const useSQLForeignKey = 1 << 4 // since MySQL 9.6
+	c := cursor{rest: e.Body}
+	c.bytes(tableIDBytes)
+	return !isMariaDB && c.number(flagsBytes)&useSQLForeignKey != 0
+}
+
 // TableName returns the names in a table map.
 func (e *Event) TableName() (database, table string, err error) {
 	c := cursor{rest: e.Body}

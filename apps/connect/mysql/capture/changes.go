@@ -74,6 +74,9 @@ func (s *source) describe(ctx context.Context, m *mappedTable) error {
 
 func (s *source) applyRows(ctx context.Context, e *binlog.Event, kind binlog.Kind) error {
 	const statementEnd = 1<<24 - 1 // the table ID of an event without rows
+	if err := s.noticeUnloggedCascades(ctx, e, kind); err != nil {
+		return err
+	}
 	m := s.mapped[e.TableID()]
 	switch {
 	case m == nil && e.TableID()&statementEnd == statementEnd:

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
+	"github.com/troupe-broker/troupe/apps/connect/mysql/binlog"
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
 	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 )
@@ -82,6 +83,18 @@ func (s *source) reportCascades(ctx context.Context) error {
 	s.status.found[cascadesDetail] = nil
 	s.status.addCascades(found)
 	return err
+}
+
+// noticeUnloggedCascades reports the cascades of a replica that logs only its own, once a change of
+// its primary shows that.
+func (s *source) noticeUnloggedCascades(ctx context.Context, e *binlog.Event, kind binlog.Kind) error {
+	if kind == binlog.Insert || s.tracker != nil || e.LogsCascades(s.log.IsMariaDB) {
+		return nil
+	}
+	if _, isReported := s.status.found[cascadesDetail]; isReported {
+		return nil
+	}
+	return s.reportCascades(ctx)
 }
 
 func (s *reporter) addCascades(tables []string) {

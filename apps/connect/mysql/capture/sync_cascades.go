@@ -11,11 +11,13 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
 )
 
-// Before MySQL 9.6, and in MariaDB, the binlog lacks the rows that a foreign key changes. So each
-// table stores the writes that can cascade into it, and such a write ends its generation.
+// Before MySQL 9.6, and in MariaDB, the binlog lacks the rows that a foreign key changes. So does the
+// binlog of a later replica of such a server. So each table stores the writes that can cascade into
+// it, and such a write ends its generation unless its event shows that cascades are logged.
 
-// readCauses returns the writes that cascade into a table, by the catalog.
-func (c *checker) readCauses(ctx context.Context, dialect *schema.Server, name schema.Name,
+// readCauses returns the writes that cascade into a table, by the catalog. On a server that logs its
+// own cascades, a parent may be unreadable. The result is then a zero write, which stands for all.
+func (c *checker) readCauses(ctx context.Context, dialect *schema.Server, name schema.Name, logsCascades bool,
 ) (causes []schema.Write, err error) {
 	into := map[schema.Name][]schema.Cascade{}
 	for i := -1; i < len(causes); i++ {
@@ -25,10 +27,13 @@ func (c *checker) readCauses(ctx context.Context, dialect *schema.Server, name s
 		}
 		if _, isRead := into[effect.Table]; !isRead {
 			into[effect.Table], err = dialect.ReadCascades(schema.On(ctx, c.db), effect.Table)
+			if logsCascades && err != nil && !isMissing(err) && !c.db.IsClosed() {
+				return []schema.Write{{}}, nil
+			}
 			if err != nil && !isMissing(err) && !c.needs(err, "SELECT", quoteTable(effect.Table)) {
 				return nil, err
 			}
-			if effect.Table.Database != name.Database {
+			if effect.Table.Database != name.Database && !logsCascades {
 				c.checkLogged(ctx, effect.Table.Database)
 			}
 		}
@@ -79,7 +84,11 @@ func (y *tracker) childrenOf(parent schema.Name) []*syncedTable {
 // followCascades takes an update or a delete of any table, captured or not.
 func (y *tracker) followCascades(m *mappedTable, e *binlog.Event, kind binlog.Kind) {
 	for _, t := range y.childrenOf(schema.Name{}) {
-		y.missChange(t, "a changed foreign key may have cascaded")
+		if t.facts.HasUnknownCauses {
+			y.missChange(t, "a changed foreign key may have cascaded")
+		} else {
+			y.missChange(t, "a foreign key may have cascaded from a parent that cannot be read: grant SELECT on it")
+		}
 	}
 	parent := foldedName(m.name)
 	for _, t := range y.childrenOf(parent) {
@@ -106,7 +115,7 @@ func (y *tracker) mayWrite(m *mappedTable, e *binlog.Event, kind binlog.Kind, co
 
 // doubtCauses marks the tables to whose causes DDL may add, by a foreign key or by a new name.
 func (y *tracker) doubtCauses(statement *schema.Statement) {
-	if y.logsCascades || statement.Kind != schema.KindTable {
+	if statement.Kind != schema.KindTable {
 		return
 	}
 	mayAdd := statement.MayAddCascade() || !statement.IsUnderstood()
@@ -126,8 +135,13 @@ func (y *tracker) doubtCauses(statement *schema.Statement) {
 // refreshCauses reads the unknown causes, unless the catalog is ahead of the position.
 func (y *syncer) refreshCauses(ctx context.Context) error {
 	for _, t := range y.childrenOf(schema.Name{}) {
-		if !t.TakesEvents() {
+		if !t.TakesEvents() || !t.facts.HasUnknownCauses {
 			continue
+		}
+		if y.logsCascades { // the causes can wait, and each table's inspection would scan the backlog
+			if err := y.streamToEnd(ctx); err != nil || !t.TakesEvents() {
+				return err
+			}
 		}
 		found, err := y.inspectAtPosition(ctx, t)
 		if errors.Is(err, errStale) {

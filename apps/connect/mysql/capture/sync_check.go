@@ -58,9 +58,7 @@ func (c *checker) inspectTable(ctx context.Context, dialect *schema.Server, name
 	}
 	found.rows = row.Int(1)
 	c.checkLogged(ctx, name.Database)
-	if !logsCascades {
-		found.causes, err = c.readCauses(ctx, dialect, name)
-	}
+	found.causes, err = c.readCauses(ctx, dialect, name, logsCascades)
 	return found, err
 }
 

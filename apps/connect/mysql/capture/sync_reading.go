@@ -117,7 +117,8 @@ func (y *syncer) beginGeneration(ctx context.Context, t *syncedTable) error {
 	if err != nil {
 		return requestFault{err}
 	}
-	t.facts = syncFacts{Masks: y.options.masksDigest(), Causes: found.causes, LogsCascades: y.logsCascades}
+	t.facts = syncFacts{Masks: y.options.masksDigest(), Causes: found.causes, LogsCascades: y.logsCascades,
+		KeepsCauses: y.logsCascades}
 	y.storeFacts(t)
 	if pagingKey(definition) == nil || t.needsCursor {
 		t.needsCursor = false // chunks may succeed where a cursor gets no lock

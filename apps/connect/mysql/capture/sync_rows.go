@@ -13,7 +13,7 @@ import (
 // admitRows handles the effects of an event on generations, and reports whether its rows become
 // events. The mapped table then has its decoders.
 func (y *tracker) admitRows(m *mappedTable, e *binlog.Event, kind binlog.Kind) (bool, error) {
-	if kind != binlog.Insert {
+	if kind != binlog.Insert && !e.LogsCascades(y.tables.dialect.IsMariaDB) {
 		y.followCascades(m, e, kind)
 	}
 	t := y.find(m.name)

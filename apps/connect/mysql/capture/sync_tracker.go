@@ -27,7 +27,7 @@ type tracker struct {
 	synced map[schema.Name]*syncedTable
 	// children is nil, or has the tables into which a parent cascades, by its [foldedName].
 	children map[schema.Name][]*syncedTable
-	// logsCascades is set if the binlog has the rows that foreign keys change.
+	// logsCascades is set if the server logs the cascades of its own clients' writes.
 	logsCascades bool
 	// auditAt is when the list of tables is next compared with the catalog.
 	auditAt time.Time
@@ -60,6 +60,8 @@ type syncFacts struct {
 	// HasUnknownCauses is set from DDL that may have added to Causes until the catalog is read.
 	HasUnknownCauses bool `json:"unknown_causes,omitempty"`
 	LogsCascades     bool `json:"logs_cascades,omitempty"`
+	// KeepsCauses is set with LogsCascades, except by release 0.6.0, which has left Causes empty then.
+	KeepsCauses bool `json:"keeps_causes,omitempty"`
 }
 
 func newTracker(tables *definitions, events *core.Events, noteChange func(schema.Name)) (*tracker, error) {
@@ -80,6 +82,10 @@ func newTracker(tables *definitions, events *core.Events, noteChange func(schema
 		y.synced[t.name] = t
 		if t.TakesEvents() && json.Unmarshal(t.Facts, &t.facts) != nil {
 			y.outdate(t, "its offset was edited")
+		}
+		if t.facts.LogsCascades && !t.facts.KeepsCauses {
+			t.facts.KeepsCauses = true
+			t.facts.HasUnknownCauses = true
 		}
 	}
 	return y, nil

@@ -251,3 +251,24 @@ func storedTable(facts any) connect.Offset {
 		"name": connect.Fields{"schema": "shop", "table": "t"}, "phase": "following", "generation": 1,
 		"shape": connect.Fields{}, "facts": facts}}
 }
+
+func TestEachEventShowsWhetherItsCascadesAreLogged(t *testing.T) {
+	const logged = 1 << 4
+	for cause, prepare := range map[string]func() *script{
+		"cascaded from shop.parent": func() *script { return newScript(t).cascadeFromParent() },
+		"parent that cannot be read": func() *script {
+			s := newScript(t)
+			s.check(s.takeCauses(s.table("t"), []schema.Write{{}}, nil))
+			return s
+		},
+		// Release 0.6.0 has stored no causes.
+		"a changed foreign key": func() *script { return newScript(t, storedTable(connect.Fields{"logs_cascades": true})) },
+	} {
+		s := prepare()
+		s.logsCascades = true
+		s.rows("parent", replication.DELETE_ROWS_EVENTv2, logged, []uint32{1, 1})
+		s.expectCause("t", "")
+		s.deleteRow("parent")
+		s.expectCause("t", cause)
+	}
+}

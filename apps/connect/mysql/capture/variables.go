@@ -36,6 +36,7 @@ func (v variables) first(names ...string) string {
 func (v variables) isRDS() bool { return strings.HasPrefix(v["basedir"], "/rdsdbbin/") }
 
 // logsCascades reports whether the binlog has the changes of foreign keys, as since MySQL 9.6.
+// On a replica, only [binlog.Event.LogsCascades] shows that.
 func (v variables) logsCascades() bool { return v["innodb_native_foreign_keys"] == "OFF" }
 
 const replicaRemedy = "the binlog lacks replicated changes: start the server with --log-slave-updates"
