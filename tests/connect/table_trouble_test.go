@@ -112,7 +112,8 @@ func TestSyncCommandWaitsForATransaction(t *testing.T) {
 func (u *syncUser) awaitStatus(text string, flags ...string) {
 	u.Helper()
 	wait.Equal(u.T, patience, "", func() string {
-		out, _ := u.command(append([]string{"table", "status"}, flags...)...).CombinedOutput() // any exit code will do
+		status := u.command(append([]string{"table", "status"}, flags...)...)
+		out, _ := status.CombinedOutput() // any exit code will do
 		return lacks(string(out), text)
 	})
 }

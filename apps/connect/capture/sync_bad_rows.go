@@ -109,6 +109,7 @@ func (s *Sync) holdTable(t *SyncedTable, cause string) {
 	now := time.Now()
 	h := cmp.Or(s.holdOf(t), &hold{})
 	h.cause = cause
+	t.pace.endedAt = now // it also spaces the attempts that a source begins earlier
 	h.pause = min(max(2*h.pause, holdMin), holdMax)
 	h.retryAt = now.Add(max(h.pause, 9*now.Sub(cmp.Or(t.pace.beganAt, now))))
 	if s.requests.holds == nil {

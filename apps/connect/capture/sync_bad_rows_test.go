@@ -50,7 +50,7 @@ func newBadRows(t *testing.T) *badRows {
 
 func (b *badRows) add(op, values string) {
 	for _, value := range values {
-		b.sync.events.Add(b.table, op, nil, rowOf("k"+string(value)), StructData(StructSchema("S")).Value.(*connect.Struct))
+		b.sync.events.Add(b.table, op, nil, rowOf("k"+string(value)), &connect.Struct{Schema: StructSchema("S")})
 	}
 }
 

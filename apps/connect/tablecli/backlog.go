@@ -28,14 +28,14 @@ const (
 
 // usage is a measurement of a folder, in bytes.
 type usage struct {
-	// records are those in the topics of tables.
+	// records is the size of the tables' topics.
 	records int64
 	// free is what the broker still takes of records.
 	free int64
 }
 
-// headroom returns the bytes that a source may add. The records get half of the room that they share
-// with the free space. The other half is for the batches under way, and for other programs.
+// headroom returns the bytes that a source may add. The records get half of the room that they
+// share with the free space. The other half is for the batches under way, and for other programs.
 func (u usage) headroom() int64 { return min(backlogBytesMax-u.records, (u.free-u.records)/2) }
 
 func measureUsage(ctx context.Context, cluster *state.Cluster, name syncName) (u usage, err error) {

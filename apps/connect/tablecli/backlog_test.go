@@ -13,7 +13,8 @@ func TestTheBacklogHasABound(t *testing.T) {
 	for u, pauses := range map[usage]bool{
 		{0, mib}: false, {40 * mib, 41 * mib}: false, {40 * mib, 40 * mib}: true, {0, 0}: true,
 		{backlogBytesMax - 1, tib}: false, {backlogBytesMax, tib}: true,
-		{0, freeForRecords(tib, 2<<30)}: true, {0, freeForRecords(tib, 3<<30)}: false, {mib, freeForRecords(-1, -1)}: false,
+		{0, freeForRecords(tib, 2<<30)}: true, {0, freeForRecords(tib, 3<<30)}: false,
+		{mib, freeForRecords(-1, -1)}: false,
 	} {
 		if got := u.headroom() <= 0; got != pauses {
 			t.Errorf("%+v has a headroom of %d", u, u.headroom())
@@ -37,7 +38,8 @@ func TestASourceWaitsForItsSinkButNotForOtherFiles(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		b.measure = func(context.Context) (usage, error) { return usage{}, nil }
-		if err := b.awaitRoom(t.Context(), report); err == nil || !strings.Contains(err.Error(), "disk of state is full") {
+		err = b.awaitRoom(t.Context(), report)
+		if err == nil || !strings.Contains(err.Error(), "disk of state is full") {
 			t.Errorf("a full disk gives %v", err)
 		}
 	})

@@ -143,8 +143,8 @@ func (e *embedded) remove(ctx context.Context, hasFolder bool) error {
 // brokerSettings limits records by age but not by size. A size below that of a table would keep a
 // slow target from ever getting all of it. The [backlog] pauses the source instead.
 //
-// The sink's commits and requests may use the disk's reserve. Only committed records are deleted, so
-// a full disk would otherwise stay full.
+// The sink's commits and requests may use the disk's reserve. Only committed records are deleted,
+// so a full disk would otherwise stay full.
 func (e *embedded) brokerSettings(login plain.Auth) map[string]string {
 	users := fmt.Sprintf("org.apache.kafka.common.security.plain.PlainLoginModule required user_%s=%q;",
 		login.User, login.Pass)

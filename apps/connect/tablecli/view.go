@@ -55,15 +55,15 @@ func newView(statuses []worker.Status) view {
 }
 
 // delays returns the notes that say what a task is waiting for.
-func (v view) delays() (notes []string) {
+func (v view) delays() (lines []string) {
 	for _, side := range []string{"SOURCE", "TARGET"} {
 		for _, detail := range []string{"starting", "snapshot", tablestatus.Backlog, "outage", "blocked", "busy"} {
 			if name := side + ", " + detail; v.notes[name] != "" {
-				notes = append(notes, name+": "+v.notes[name])
+				lines = append(lines, name+": "+v.notes[name])
 			}
 		}
 	}
-	return notes
+	return lines
 }
 
 // lookUp also returns a table that a side has not reported, or has only counted.

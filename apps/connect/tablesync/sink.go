@@ -40,7 +40,8 @@ func (s *sink) open(ctx context.Context) error {
 		if p.Number != 0 {
 			continue
 		}
-		f := &follower{topic: p.Topic, target: s.target, task: s.task, standing: standing{probe: probe, pendingFrom: -1}}
+		f := &follower{topic: p.Topic, target: s.target, task: s.task,
+			standing: standing{probe: probe, pendingFrom: -1}}
 		s.followers[p] = f
 		if json.Unmarshal([]byte(c.State), &f.note) != nil { // it is empty, or an ordinary note
 			f.note = note{}

@@ -38,9 +38,9 @@ const (
 
 func (s *standing) isVoid() bool { return s.note.Void > 0 && s.state.Generation <= s.note.Void }
 
-// decideRecord takes a record of an open table. m can be nil. It applies only the record that directly
-// follows the state, or one that begins a later generation. So the target always has a prefix of a
-// generation.
+// decideRecord takes a record of an open table. m can be nil. It applies only the record that
+// directly follows the state, or one that begins a later generation. So the target always has a
+// prefix of a generation.
 func (s *standing) decideRecord(at Position, checksum uint32, m *Marker) step {
 	isLinked := s.pendingFrom >= 0 || s.note.Linked == s.state.Checksum || s.state.Generation == 0
 	isNotice, isBegin := m != nil && m.Kind == Notice, m != nil && m.Kind == Begin
@@ -72,8 +72,8 @@ type flushFacts struct {
 	readAt time.Time
 }
 
-// decideFlush returns the work after the commit of a flush. Only an idle copy is checked, since that
-// discards the pending changes.
+// decideFlush returns the work after the commit of a flush. Only an idle copy is checked, since
+// that discards the pending changes.
 func (s *standing) decideFlush(table flushFacts, now time.Time) step {
 	switch {
 	case now.Before(s.dueAt):

@@ -20,8 +20,8 @@ const (
 // failure is the place at which a task has failed. The task counts as failed until it has passed
 // that place. Otherwise each attempt would look healthy on its way to the same error.
 //
-// A sink's place is its offsets. A source's place is the topic of its bad record. If the other system
-// fails, the only measure is the time that an attempt takes to get there.
+// A sink's place is its offsets. A source's place is the topic of its bad record. If the other
+// system fails, the only measure is the time that an attempt takes to get there.
 type failure struct {
 	// topic is empty unless a source has failed at a record.
 	topic string
@@ -88,8 +88,8 @@ func (u *run) worked(hasRecovered bool) {
 
 func (u *run) recoverAfter(wait time.Duration) { time.AfterFunc(wait, func() { u.worked(true) }) }
 
-// notePassing is called while the sink has flushed all that was read. It may hold those records back
-// for long, so a time without failure must do in place of their commit.
+// notePassing is called while the sink has flushed all that was read. It may hold those records
+// back for long, so a time without failure must do in place of their commit.
 func (s *sinkRun) notePassing() {
 	if !s.hasPassed && s.earlier.isPassed(s.places, func(at *place) int64 { return at.read }) {
 		s.hasPassed = true

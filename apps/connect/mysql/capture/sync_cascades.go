@@ -11,12 +11,13 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/mysql/schema"
 )
 
-// Before MySQL 9.6, and in MariaDB, the binlog lacks the rows that a foreign key changes. So does the
-// binlog of a later replica of such a server. So each table stores the writes that can cascade into
-// it, and such a write ends its generation unless its event shows that cascades are logged.
+// Before MySQL 9.6, and in MariaDB, the binlog lacks the rows that a foreign key changes. So does
+// the binlog of a later replica of such a server. So each table stores the writes that can cascade
+// into it, and such a write ends its generation unless its event shows that cascades are logged.
 
-// readCauses returns the writes that cascade into a table, by the catalog. On a server that logs its
-// own cascades, a parent may be unreadable. The result is then a zero write, which stands for all.
+// readCauses returns the writes that cascade into a table, by the catalog. On a server that logs
+// its own cascades, a parent may be unreadable. The result is then a zero write, which stands for
+// all.
 func (c *checker) readCauses(ctx context.Context, dialect *schema.Server, name schema.Name, logsCascades bool,
 ) (causes []schema.Write, err error) {
 	into := map[schema.Name][]schema.Cascade{}
@@ -154,7 +155,8 @@ func (y *syncer) refreshCauses(ctx context.Context) error {
 	return nil
 }
 
-// takeCauses takes the result of reading a table's causes. It returns an error that concerns all tables.
+// takeCauses takes the result of reading a table's causes. It returns an error that concerns all
+// tables.
 func (y *tracker) takeCauses(t *syncedTable, causes []schema.Write, err error) error {
 	switch {
 	case err == nil:

@@ -47,7 +47,8 @@ func (t *syncedTable) progress() (p chunkProgress) {
 
 func (y *syncer) storeProgress(t *syncedTable, b border, seen binlog.Place) {
 	seen.GTIDs = ""
-	encoded, _ := json.Marshal(chunkProgress{b, seen, y.source.log.identity}) // it has only types of JSON
+	progress := chunkProgress{b, seen, y.source.log.identity}
+	encoded, _ := json.Marshal(progress) // it has only types of JSON
 	y.generations.Remember(t.SyncedTable, t.Facts, encoded)
 }
 

@@ -10,7 +10,8 @@ import (
 
 // takeDML takes a write that is logged as a statement.
 func (y *tracker) takeDML(statement *schema.Statement) error {
-	if tables := statement.Tables; len(tables) == 1 && tables[0].Database == "mysql" { // such as the heartbeat of RDS
+	tables := statement.Tables
+	if len(tables) == 1 && tables[0].Database == "mysql" { // such as the heartbeat of RDS
 		return nil
 	}
 	if len(y.tables.applyGuarded(statement)) > 0 { // CREATE TABLE ... SELECT

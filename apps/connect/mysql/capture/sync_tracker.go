@@ -91,8 +91,8 @@ func newTracker(tables *definitions, events *core.Events, noteChange func(schema
 	return y, nil
 }
 
-// adopt ends the generations that a position or the settings do not continue. server and end are the
-// log's identity and last place.
+// adopt ends the generations that a position or the settings do not continue. server and end are
+// the log's identity and last place.
 func (y *tracker) adopt(at *position, server string, end binlog.Place) {
 	if at.Sync != syncVersion {
 		y.outdateAll("the offset has moved without table.sync")

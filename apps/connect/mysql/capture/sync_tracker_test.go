@@ -116,7 +116,8 @@ func (s *script) updateRow(table string, id, v uint32) {
 
 // cascadeFromParent gives t a foreign key that follows deletes and new IDs.
 func (s *script) cascadeFromParent() *script {
-	s.check(s.takeCauses(s.table("t"), []schema.Write{{Table: inShop("parent")}, {Table: inShop("parent"), Column: "id"}}, nil))
+	causes := []schema.Write{{Table: inShop("parent")}, {Table: inShop("parent"), Column: "id"}}
+	s.check(s.takeCauses(s.table("t"), causes, nil))
 	return s
 }
 
@@ -221,7 +222,8 @@ func TestReadingsThatEndAGeneration(t *testing.T) {
 	})
 	s := newScript(t)
 	s.check(errors.Join(s.failTurn(s.begin("t"), denied), s.failTurn(s.begin("t"), denied)))
-	if lost := errors.New("the server is gone"); s.table("t").Phase != tablestatus.Stopped || s.failTurn(s.table("parent"), lost) != lost {
+	lost := errors.New("the server is gone")
+	if s.table("t").Phase != tablestatus.Stopped || s.failTurn(s.table("parent"), lost) != lost {
 		t.Errorf("the table is %s after two faults, or an error of all tables is contained", s.table("t").Phase)
 	}
 }
@@ -262,7 +264,9 @@ func TestEachEventShowsWhetherItsCascadesAreLogged(t *testing.T) {
 			return s
 		},
 		// Release 0.6.0 has stored no causes.
-		"a changed foreign key": func() *script { return newScript(t, storedTable(connect.Fields{"logs_cascades": true})) },
+		"a changed foreign key": func() *script {
+			return newScript(t, storedTable(connect.Fields{"logs_cascades": true}))
+		},
 	} {
 		s := prepare()
 		s.logsCascades = true
