@@ -58,6 +58,7 @@ func TestConnections(t *testing.T) {
 		t.Run(name+"/TLS modes", r.testTLS)
 		t.Run(name+"/authentication", r.testAuthentication)
 		t.Run(name+"/queries", r.testQueries)
+		t.Run(name+"/timeouts", r.testTimeouts)
 		t.Run(name+"/character sets", r.testCharsets)
 		t.Run(name+"/outages", r.testOutages)
 	}
@@ -199,5 +200,25 @@ func (r rig) testOutages(t *testing.T) {
 	r.Kill()
 	if _, err := c.Exec(t.Context(), "DO 1"); !connect.IsUnavailable(err) {
 		t.Errorf("after the server's end: %v", err)
+	}
+}
+
+// testTimeouts shows that the URL's timeouts count, and the server's do not.
+func (r rig) testTimeouts(t *testing.T) {
+	limit := "max_execution_time"
+	if r.IsMariaDB {
+		limit = "max_statement_time"
+	}
+	root := r.Connect(t, "")
+	root.Run("SET GLOBAL " + limit + " = 700, GLOBAL wait_timeout = 50")
+	defer root.Run("SET GLOBAL " + limit + " = DEFAULT, GLOBAL wait_timeout = DEFAULT")
+	for parameters, want := range map[string]string{"": "0 28800",
+		"?sessionVariables=" + limit + "=900,wait_timeout=70": "900 70"} {
+		c, err := r.connect(t, "root@HOST/"+parameters)
+		must(t, err)
+		row, err := c.QueryRow(t.Context(), "SELECT concat(round(@@"+limit+"), ' ', @@wait_timeout)")
+		if err != nil || row.Text(0) != want {
+			t.Errorf("with %q the timeouts are %q instead of %q: %v", parameters, row.Text(0), want, err)
+		}
 	}
 }

@@ -137,6 +137,10 @@ func (s *Server) startSession(ctx context.Context, c *Conn, mustBeWritable bool)
 			return err
 		}
 	}
+	// A proxy may refuse it. The user's statements follow, so they can set the timeouts.
+	if _, err := c.Exec(ctx, resetTimeoutsSQL(parseVersion(c.client.GetServerVersion()))); c.IsClosed() {
+		return err
+	}
 	for _, statement := range s.Statements {
 		if _, err := c.Exec(ctx, statement.Text); connect.IsUnavailable(err) {
 			return err
@@ -158,6 +162,18 @@ func (s *Server) startSession(ctx context.Context, c *Conn, mustBeWritable bool)
 		return errors.New("the server is read-only")
 	}
 	return nil
+}
+
+// resetTimeoutsSQL lifts the limits that a server can set for applications. A reading takes as long
+// as its table needs, and a session is idle while nothing changes.
+func resetTimeoutsSQL(v Version) string {
+	const both = "SET SESSION wait_timeout = CAST(GREATEST(@@wait_timeout, 28800) AS UNSIGNED), " +
+		"net_write_timeout = CAST(GREATEST(@@net_write_timeout, 60) AS UNSIGNED), "
+	if v.IsMariaDB {
+		return both + "max_statement_time = 0, idle_transaction_timeout = 0, " +
+			"idle_readonly_transaction_timeout = 0, idle_write_transaction_timeout = 0"
+	}
+	return both + "max_execution_time = 0"
 }
 
 func (s *Server) createsDatabase() bool {

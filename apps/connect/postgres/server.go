@@ -68,15 +68,7 @@ func (s *Server) Config() (*pgx.ConnConfig, error) {
 	c.ConnectTimeout = connectTimeout
 	keepAlive := net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 4}
 	c.DialFunc = (&net.Dialer{Timeout: connectTimeout, KeepAliveConfig: keepAlive}).DialContext
-	c.RuntimeParams = map[string]string{"application_name": "troupe connect"}
-	for name, value := range s.Parameters {
-		c.RuntimeParams[name] = value
-	}
-	for name, value := range map[string]string{"DateStyle": "ISO, MDY", "IntervalStyle": "iso_8601", "TimeZone": "UTC",
-		"extra_float_digits": "3", "bytea_output": "hex", "client_encoding": "UTF8", "standard_conforming_strings": "on",
-		"array_nulls": "on", "xmloption": "content"} {
-		c.RuntimeParams[name] = value
-	}
+	s.configureSession(&c.Config)
 	return c, nil
 }
 
@@ -119,6 +111,9 @@ func (s *Server) Connect(ctx context.Context) (*pgx.Conn, error) {
 // Blame turns the error of an attempt to connect into one of [connect.Invalid]. It marks an outage
 // by [connect.Unavailable].
 func (s *Server) Blame(err error) error {
+	if errors.Is(err, errSharedSession) {
+		return connect.Invalid(s.Host.Setting, "%v", errSharedSession)
+	}
 	if refusal, is := errors.AsType[*pgconn.PgError](err); is {
 		at := map[string]Value{"28P01": s.Password, "28000": s.User, "42501": s.User, "3D000": s.Database}[refusal.Code]
 		invalid := connect.Invalid(cmp.Or(at.Setting, s.Host.Setting), "PostgreSQL refuses the connection: %s", refusal.Message)

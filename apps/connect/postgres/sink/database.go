@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"strconv"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
@@ -32,16 +32,14 @@ type database struct {
 }
 
 func dial(ctx context.Context, server *postgres.Server, o *dbsink.Options) (dbsink.Database, error) {
-	config, err := server.Config()
+	session := *server
+	if o.IsLenient { // the server's order of day and month stays
+		session.Parameters = map[string]string{"DateStyle": "ISO"}
+		maps.Copy(session.Parameters, server.Parameters)
+	}
+	conn, err := session.Connect(ctx)
 	if err != nil {
 		return nil, err
-	}
-	if o.IsLenient {
-		config.RuntimeParams["DateStyle"] = "ISO" // the server's order of day and month stays
-	}
-	conn, err := pgx.ConnectConfig(ctx, config)
-	if err != nil {
-		return nil, server.Blame(err)
 	}
 	db := &database{conn: conn.PgConn(), server: server, options: o, timeout: o.Timeout + 5*time.Second}
 	millis := o.Timeout.Milliseconds()
