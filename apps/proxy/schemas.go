@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -88,12 +89,33 @@ func (s *schemas) encoder(ctx context.Context, subject string, of format.Type, c
 	return schema.Encoder("")
 }
 
-// confirm returns an error unless the registry has the ID now.
+// confirm returns an error unless the registry has the ID now, and the subject has that schema or
+// would accept it. Otherwise an ID could write records that the topic's consumers cannot read.
 func (s *schemas) confirm(ctx context.Context, subject string, id int64) error {
+	var found struct {
+		Schema     string          `json:"schema"`
+		Type       string          `json:"schemaType,omitempty"`
+		References json.RawMessage `json:"references,omitempty"`
+	}
 	path := fmt.Sprintf("/schemas/ids/%d", id)
-	err := s.client.API.Do(sr.WithParams(ctx, sr.Subject(subject)), http.MethodGet, path, nil, &struct{}{})
+	err := s.client.API.Do(sr.WithParams(ctx, sr.Subject(subject)), http.MethodGet, path, nil, &found)
 	if rest.Code(err) == sr.ErrSchemaNotFound.Code { // some registries look only in the subject
-		err = s.client.API.Do(ctx, http.MethodGet, path, nil, &struct{}{})
+		err = s.client.API.Do(ctx, http.MethodGet, path, nil, &found)
+	}
+	if err != nil {
+		return s.client.Explain(err)
+	}
+	path = "/subjects/" + url.PathEscape(subject)
+	err = s.client.API.Do(ctx, http.MethodPost, path, found, &struct{}{})
+	switch rest.Code(err) {
+	case sr.ErrSubjectNotFound.Code:
+		return nil
+	case sr.ErrSchemaNotFound.Code:
+		var verdict sr.CheckCompatibilityResult
+		err = s.client.API.Do(ctx, http.MethodPost, "/compatibility"+path+"/versions", found, &verdict)
+		if err == nil && !verdict.Is {
+			return fmt.Errorf("schema %d is incompatible with the subject %s", id, subject)
+		}
 	}
 	return s.client.Explain(err)
 }

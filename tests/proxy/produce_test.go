@@ -268,6 +268,12 @@ func TestSchemas(t *testing.T) {
 			`"value":"AAAAAGMB","value_error":"schema 99`, `"value":{"n":"a"}`, `"next_offset":5`)
 	}
 	s.in("avro").post("protobuf", `{"value_schema_id":3,"records":[{}]}`).want(422, "has the type PROTOBUF")
+	avro, byID := s.in("avro"), `{"value_schema_id":%d,"records":[{"value":7}]}`
+	avro.post("counts", `{"value_schema":"\"int\"","records":[{"value":7}]}`).want(200, `"value_schema_id":4`)
+	avro.post("totals", `{"value_schema":"\"long\"","records":[{"value":7}]}`).want(200, `"value_schema_id":5`)
+	avro.post("totals", fmt.Sprintf(byID, 4)).want(422, "42205", "incompatible with the subject totals-value")
+	avro.post("counts", fmt.Sprintf(byID, 5)).want(200)
+	avro.post("unregistered", fmt.Sprintf(byID, 4)).want(200)
 
 	down := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) }))
 	defer down.Close()
