@@ -189,3 +189,6 @@ func serializeString(text string) []byte {
 	}
 	return append(binary.BigEndian.AppendUint16([]byte{0xac, 0xed, 0, 5, 0x74}, uint16(len(body))), body...)
 }
+
+// IsMasked reports whether a mask changes the column's values.
+func (c *Column) IsMasked() bool { return c.hide != nil }

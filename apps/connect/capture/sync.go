@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -156,6 +157,7 @@ func (s *Sync) Due() (due []*SyncedTable) {
 // Begin begins a generation. The source then adds every row, and every change from here on.
 func (s *Sync) Begin(t *SyncedTable, shape *tablesync.Shape, rows int64) {
 	s.number()
+	s.holdBack(shape)
 	t.pace.beganAt = time.Now()
 	t.Position = tablesync.Position{Generation: max(time.Now().UnixMilli(), t.Generation+1, t.Floor+1)}
 	t.Phase = tablestatus.Reading
@@ -186,12 +188,15 @@ func (s *Sync) Migrate(t *SyncedTable, shape *tablesync.Shape, changes []Change)
 	if !t.TakesEvents() {
 		return
 	}
+	s.holdBack(shape)
 	m := Migration{Table: t.Name.String(), Changes: slices.Concat(changes, compareShapes(t.Shape, shape))}
 	if cause := m.Harm(); cause != "" {
 		s.Outdate(t, cause)
 		return
 	}
-	if slices.EqualFunc(t.Shape.Columns, shape.Columns, func(a, b tablesync.Column) bool { return a.Name == b.Name }) {
+	if slices.EqualFunc(t.Shape.Columns, shape.Columns, func(a, b tablesync.Column) bool {
+		return a.Name == b.Name && reflect.DeepEqual(a.Declared, b.Declared)
+	}) {
 		return
 	}
 	s.number()
@@ -199,6 +204,13 @@ func (s *Sync) Migrate(t *SyncedTable, shape *tablesync.Shape, changes []Change)
 	t.Shape = shape
 	t.shapeJSON = nil
 	s.mark(t, tablesync.Marker{Kind: tablesync.Reshape, Shape: shape})
+}
+
+// holdBack takes the declared types out of a shape while the cluster may return to release 0.6.0.
+func (s *Sync) holdBack(shape *tablesync.Shape) {
+	for i := 0; i < len(shape.Columns) && !s.task.HasLevel(tablesync.TypesLevel); i++ {
+		shape.Columns[i].Declared = nil
+	}
 }
 
 // Remember stores the source's own values with a table.

@@ -14,7 +14,7 @@ type Dialects []*Dialect
 // Connector returns the sink for some databases.
 func Connector(dialects ...*Dialect) *connect.Connector {
 	all := Dialects(dialects)
-	c := &connect.Connector{Class: confluentClass, Settings: append(settings(), tablesync.Setting()),
+	c := &connect.Connector{Class: confluentClass, Settings: append(settings(), tablesync.Setting(), typesSetting()),
 		OpenSink: all.openAny, Check: all.checkAny, Remove: all.remove}
 	var driverSettings []connect.Setting
 	for _, d := range all {

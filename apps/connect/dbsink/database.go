@@ -2,6 +2,8 @@ package dbsink
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -23,13 +25,25 @@ type Dialect struct {
 	// CommitsBatches is set if a refusal can undo the whole transaction. Each batch is then
 	// committed with its offsets before the next one runs.
 	CommitsBatches bool
+	// RefusesNUL is set if its text cannot hold that character.
+	RefusesNUL bool
 	// CutNameBytes is the length at which Confluent's and Aiven's classes cut a table's name, or 0.
-	CutNameBytes   int
-	ColumnsMax     int
-	CheckName      func(name string) error
+	CutNameBytes int
+	ColumnsMax   int
+	CheckName    func(name string) error
+	// SystemColumns are hidden in every table.
+	SystemColumns  []string
 	IsSystemSchema func(name string) bool
 	// Locate reads the settings of the connection.
 	Locate func(t *connect.Task) (*Server, error)
+}
+
+// CheckColumn returns an error for a name that no column of a copy can have.
+func (d *Dialect) CheckColumn(name string) error {
+	if slices.Contains(d.SystemColumns, name) {
+		return fmt.Errorf("%s has its own column %s in every table", d.Name, name)
+	}
+	return d.CheckName(name)
 }
 
 // Server is the way to a database.

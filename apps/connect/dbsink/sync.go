@@ -47,6 +47,8 @@ type Copies interface {
 	Layout(t *Table) Layout
 	// Alter runs DDL that waits only briefly for its lock, since readers queue up after it.
 	Alter(ctx context.Context, sql string) error
+	// AllowChanges makes a table without a key take updates and deletes, outside any transaction.
+	AllowChanges(ctx context.Context, t *Table) error
 	// FindDependents returns the statements that remove the views and indexes of a column.
 	FindDependents(ctx context.Context, t *Table, column string) ([]string, error)
 	// Replace gives the table with a name the columns and rows of another. live is nil if it does not
@@ -55,7 +57,7 @@ type Copies interface {
 	Replace(ctx context.Context, name TableName, live, aside *Table) error
 }
 
-// Layout is the definition of a table without the user's additions.
+// Layout is the definition of a table without the user's additions, and without the server's.
 type Layout struct {
 	Columns []string
 	// Types has the type of each column.
@@ -76,6 +78,9 @@ const (
 	Locked
 	// Refused is for a statement that the database would refuse again.
 	Refused
+	// Outdated is for a value with a label or a field that its type lacks. The stream does not
+	// announce new labels or fields, so such a row can precede the marker with the type.
+	Outdated
 )
 
 // syncTarget is a database as a [tablesync.Target].
@@ -195,7 +200,7 @@ func (s *syncTarget) Open(ctx context.Context, n tablesync.Name) (tablesync.Tabl
 		return nil, tablesync.State{}, tablesync.Refusal{Reason: err}
 	}
 	id := sha256.Sum256([]byte(name.String()))
-	c := &syncCopy{target: s, name: name, id: fmt.Sprintf("%x", id[:10])}
+	c := &syncCopy{target: s, product: n.Product, name: name, id: fmt.Sprintf("%x", id[:10])}
 	state, err := c.open(ctx)
 	if err != nil && s.sql.Classify(err) == Refused {
 		err = tablesync.Refusal{Reason: err}
@@ -237,6 +242,8 @@ func (s *syncTarget) confine(err error) error {
 		return tablesync.Mismatch("its copy was changed in the target: " + err.Error())
 	case Locked:
 		return tablesync.Mismatch("another session has a lock on its copy")
+	case Outdated:
+		return tablesync.Mismatch("a type has changed in the source: " + err.Error())
 	case Refused:
 		return tablesync.Refusal{Reason: err}
 	}

@@ -83,12 +83,8 @@ func (w *syncRows) misfit(name string, reason error) error {
 		reason = m.Reason
 	}
 	reason = fmt.Errorf("the column %s: %v", name, reason)
-	if c := w.stated.Column(name); c != nil {
-		next := &tablesync.Shape{Columns: slices.Clone(w.stated.Columns), Key: w.stated.Key}
-		next.Column(name).AsText = true
-		if w.target.sql.ColumnType(next.Column(name), next) != w.target.sql.ColumnType(c, w.stated) {
-			return tablesync.Misfit{Column: name, Reason: reason}
-		}
+	if c := w.stated.Column(name); c != nil && w.hasFallback(c) {
+		return tablesync.Misfit{Column: name, Reason: reason}
 	}
 	return tablesync.Refusal{Reason: reason}
 }

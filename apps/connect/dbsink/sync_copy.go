@@ -19,10 +19,14 @@ const ownMark = "Kept by Troupe table sync"
 
 func ownComment(generation int64) string { return fmt.Sprintf("%s (%d).", ownMark, generation) }
 
+// isPrepared reports whether the user has given a table to the sync: its mark has no generation.
+func isPrepared(comment string) bool { return !strings.Contains(comment, ownMark+" (") }
+
 // syncCopy is the copy of a table. Each generation is built in a table of its own.
 type syncCopy struct {
-	target *syncTarget
-	name   TableName
+	target  *syncTarget
+	product tablesync.Product
+	name    TableName
 	// id stands for the name in the state, and in the names of the tables aside.
 	id     string
 	stored syncState
@@ -94,8 +98,15 @@ func (c *syncCopy) open(ctx context.Context) (none tablesync.State, err error) {
 	if err == nil {
 		_, err = c.describeCurrent(ctx)
 	}
-	if _, isGone := errors.AsType[tablesync.Mismatch](err); isGone {
+	_, isGone := errors.AsType[tablesync.Mismatch](err)
+	if current == nil || (isGone && isPrepared(comment)) { // the sink's own table is gone
+		c.stored.Owned = nil
+	}
+	switch {
+	case isGone:
 		return none, nil
+	case c.hasOtherTypes():
+		return tablesync.State{Topic: c.stored.Topic}, err
 	}
 	return c.stored.State, err
 }
@@ -112,13 +123,6 @@ func (c *syncCopy) checkCreation(ctx context.Context) error {
 func (c *syncCopy) Begin(ctx context.Context, state tablesync.State) error {
 	s := c.target
 	c.rows = nil
-	definitions, err := s.define(state.Shape.Columns, state.Shape)
-	if err != nil {
-		return err
-	}
-	if len(state.Shape.Key) > 0 {
-		definitions = append(definitions, "PRIMARY KEY ("+JoinColumns(s.sql, state.Shape.Key)+")")
-	}
 	if c.stored.version == 0 {
 		if err := s.createStateTable(ctx); err != nil {
 			return err
@@ -138,9 +142,7 @@ func (c *syncCopy) Begin(ctx context.Context, state tablesync.State) error {
 	if err := c.dropAside(ctx, state.Generation); err != nil {
 		return err
 	}
-	err = s.sql.Create(ctx, c.asideName(state.Generation), strings.Join(definitions, ", "),
-		ownComment(state.Generation))
-	if err != nil {
+	if err := c.createAside(ctx, state); err != nil {
 		return s.confine(err)
 	}
 	owned := c.stored.Owned
@@ -151,12 +153,32 @@ func (c *syncCopy) Begin(ctx context.Context, state tablesync.State) error {
 	return c.store(ctx, state, owned, nil)
 }
 
+func (c *syncCopy) createAside(ctx context.Context, state tablesync.State) (err error) {
+	s, shape := c.target, state.Shape
+	c.stored.KeepsTypes, err = c.keepsTypes(ctx, state.Topic)
+	if err == nil {
+		err = c.chooseTypes(ctx, shape)
+	}
+	if err != nil {
+		return err
+	}
+	definitions, err := s.define(shape.Columns, shape)
+	if err != nil {
+		return err
+	}
+	if len(shape.Key) > 0 {
+		definitions = append(definitions, "PRIMARY KEY ("+JoinColumns(s.sql, shape.Key)+")")
+	}
+	return s.sql.Create(ctx, c.asideName(state.Generation), strings.Join(definitions, ", "),
+		ownComment(state.Generation))
+}
+
 func (s *syncTarget) define(columns []tablesync.Column, shape *tablesync.Shape) (definitions []string, err error) {
 	for _, column := range columns {
-		if err := s.options.dialect.CheckName(column.Name); err != nil {
+		if err := s.options.dialect.CheckColumn(column.Name); err != nil {
 			return nil, tablesync.Refusal{Reason: err}
 		}
-		definitions = append(definitions, s.sql.QuoteColumn(column.Name)+" "+s.sql.ColumnType(&column, shape))
+		definitions = append(definitions, s.sql.QuoteColumn(column.Name)+" "+s.columnType(&column, shape))
 	}
 	return definitions, nil
 }
@@ -209,7 +231,10 @@ func (c *syncCopy) Publish(ctx context.Context, state tablesync.State) error {
 	if err := c.fence(ctx); err != nil {
 		return err
 	}
-	err := c.store(ctx, state, columnNames(state.Shape), func() error { return c.replace(ctx) })
+	err := c.allowChanges(ctx)
+	if err == nil {
+		err = c.store(ctx, state, columnNames(state.Shape), func() error { return c.replace(ctx) })
+	}
 	_, isRefusal := errors.AsType[tablesync.Refusal](err)
 	switch failure := c.target.sql.Classify(err); {
 	case failure == Locked:
@@ -229,13 +254,25 @@ func (c *syncCopy) Publish(ctx context.Context, state tablesync.State) error {
 	return c.dropAside(ctx, state.Generation)
 }
 
+// allowChanges prepares the published table for the deletion of its rows.
+func (c *syncCopy) allowChanges(ctx context.Context) error {
+	if len(c.stored.Shape.Key) > 0 {
+		return nil
+	}
+	live, _, err := c.describeLive(ctx)
+	if live == nil {
+		return err
+	}
+	return c.target.sql.AllowChanges(ctx, live)
+}
+
 func (c *syncCopy) replace(ctx context.Context) error {
 	sql := c.target.sql
 	aside, err := c.describeCurrent(ctx)
 	if err != nil || c.isRenamed {
 		return err
 	}
-	live, _, err := c.describeLive(ctx)
+	live, comment, err := c.describeLive(ctx)
 	if err != nil {
 		return err
 	}
@@ -244,6 +281,9 @@ func (c *syncCopy) replace(ctx context.Context) error {
 	}
 	old, next := sql.Layout(live), sql.Layout(aside)
 	if !maps.Equal(old.Types, next.Types) || !slices.Equal(old.Key, next.Key) {
+		if err := c.checkPrepared(live, old, next); err != nil && isPrepared(comment) {
+			return err
+		}
 		if err := c.checkDrops(ctx, live, slices.DeleteFunc(old.Columns, aside.Columns.Has)); err != nil {
 			return err
 		}

@@ -15,6 +15,9 @@ import (
 // something is in the way, the next generation waits for it.
 func (c *syncCopy) Reshape(ctx context.Context, state tablesync.State) error {
 	c.rows = nil
+	if err := c.chooseTypes(ctx, state.Shape); err != nil {
+		return c.target.confine(err)
+	}
 	added := slices.DeleteFunc(slices.Clone(state.Shape.Columns), func(column tablesync.Column) bool {
 		return c.stored.Shape.Column(column.Name) != nil
 	})
@@ -64,7 +67,15 @@ func (c *syncCopy) alterColumns(ctx context.Context, shape *tablesync.Shape, add
 	for _, name := range dropped {
 		clauses = append(clauses, "DROP COLUMN "+sql.QuoteColumn(name))
 	}
+	retyped, err := c.retypeClauses(present, shape)
+	if err != nil {
+		return err
+	}
+	clauses = append(clauses, retyped...)
 	if err := c.store(ctx, c.stored.State, owned, nil); err != nil || clauses == nil {
+		return err
+	}
+	if err := sql.AllowChanges(ctx, t); err != nil {
 		return err
 	}
 	return sql.Alter(ctx, "ALTER TABLE "+t.SQL+" "+strings.Join(clauses, ", "))
@@ -76,7 +87,7 @@ func (c *syncCopy) fillColumns(ctx context.Context, shape *tablesync.Shape, adde
 		return err
 	}
 	var assignments []string
-	sql, rows := c.target.sql, newSyncRows(c.target, t, shape)
+	sql, rows := c.target.sql, newSyncRows(c, t, shape)
 	for _, column := range added {
 		value, err := column.FillValue()
 		if err != nil {

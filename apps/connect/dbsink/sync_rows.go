@@ -21,10 +21,25 @@ type syncRows struct {
 	// counts has the changes that an ordinary sink would only count. Here each is an error.
 	counts  map[string]int64
 	pending batch
+	// hasFallback reports whether a column gets another type after a misfit.
+	hasFallback func(*tablesync.Column) bool
+	// asBytes has the texts that are stored as bytes.
+	asBytes map[string]bool
 }
 
-func newSyncRows(s *syncTarget, t *Table, stated *tablesync.Shape) *syncRows {
-	return &syncRows{target: s, table: t, stated: stated, shapes: map[Operation]*Shape{}, counts: map[string]int64{}}
+func newSyncRows(c *syncCopy, t *Table, stated *tablesync.Shape) *syncRows {
+	s := c.target
+	w := &syncRows{target: s, table: t, stated: stated, shapes: map[Operation]*Shape{}, counts: map[string]int64{},
+		asBytes: map[string]bool{}}
+	w.hasFallback = func(column *tablesync.Column) bool {
+		return c.fallsBackToBytes(column, stated) || s.textType(*column, stated) != s.columnType(column, stated)
+	}
+	for _, column := range stated.Columns {
+		if column.AsText && column.Stored != "" {
+			w.asBytes[column.Name] = true
+		}
+	}
+	return w
 }
 
 // Apply implements [tablesync.Table]. It reads the definition for each commit, since a value must
@@ -36,7 +51,7 @@ func (c *syncCopy) Apply(ctx context.Context, record *connect.Record) error {
 			return err
 		}
 		if c.rows == nil || !slices.EqualFunc(t.Definition, c.rows.table.Definition, slices.Equal) {
-			c.rows = newSyncRows(c.target, t, c.stored.Shape)
+			c.rows = newSyncRows(c, t, c.stored.Shape)
 		}
 	}
 	return c.rows.add(record)
@@ -50,7 +65,7 @@ func (c *syncCopy) Commit(ctx context.Context, state tablesync.State, _ bool) (b
 	changes := c.rows.pending.changes
 	c.rows.pending = batch{}
 	err := c.commitChanges(ctx, state, changes, max(len(changes), 1))
-	if c.target.db.IsRefusal(err) {
+	if c.target.db.IsRefusal(err) && c.target.sql.Classify(err) != Outdated {
 		err = c.rows.findRefused(ctx, changes)
 		if err == nil { // they fail only out of their order
 			err = c.commitChanges(ctx, state, changes, 1)
@@ -92,6 +107,12 @@ func (w *syncRows) readEvent(r *Row, record *connect.Record) error {
 func (w *syncRows) adapt(r *Row) {
 	for i := range r.Fields {
 		f := &r.Fields[i]
+		if text, isText := f.Value.(string); isText && w.asBytes[f.Name] {
+			f.Data = connect.Data{Schema: &connect.Schema{Type: connect.TypeBytes}, Value: []byte(text)}
+			if f.Exact != nil {
+				f.Value = f.Exact
+			}
+		}
 		bytes, isBytes := f.Value.([]byte)
 		switch name := LogicalName(f.Schema); {
 		case isBytes && name == "":

@@ -20,6 +20,8 @@ type syncState struct {
 	Owned []string `json:"owned"`
 	// Live identifies the published table.
 	Live Identity `json:"live"`
+	// KeepsTypes is set if the columns get the source's types. Release 0.6.0 has only wide types.
+	KeepsTypes bool `json:"keeps_types,omitempty"`
 
 	// version counts the writes of the row, which fences other tasks. It is 0 without a row.
 	version int64
@@ -78,7 +80,10 @@ func (s *syncTarget) createStateTable(ctx context.Context) error {
 
 // store runs work, unless it is nil, and stores a state in the same transaction.
 func (c *syncCopy) store(ctx context.Context, state tablesync.State, owned []string, work func() error) error {
-	s, next := c.target, syncState{State: state, Owned: owned, Live: c.stored.Live, version: c.stored.version + 1}
+	s, next := c.target, c.stored
+	next.State = state
+	next.Owned = owned
+	next.version++
 	if state.Stage == tablesync.Published && c.stored.Stage != tablesync.Published {
 		next.Live = Identity{}
 	}

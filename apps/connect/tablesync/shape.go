@@ -73,6 +73,12 @@ type Column struct {
 	Fill json.RawMessage `json:"fill,omitempty"`
 	// AsText is set by the sink after a [Misfit]. The target then stores the values as text.
 	AsText bool `json:"as_text,omitempty"`
+	// Declared is set by a PostgreSQL source. It can change within a generation.
+	Declared *Declared `json:"declared,omitempty"`
+	// Stored is set by a target that gives the column another type than Schema and Type imply.
+	Stored string `json:"stored,omitempty"`
+	// Remark is set by a target whose column answers queries differently. It follows the name.
+	Remark string `json:"remark,omitempty"`
 }
 
 // Essence returns the part of a schema that gives its values their meaning.

@@ -92,14 +92,21 @@ func (f *follower) phase() (tablestatus.Phase, string) {
 	case f.state.Stage != Published:
 		return tablestatus.Reading, source.Cause
 	}
-	var texts []string
-	for _, c := range f.state.Shape.Columns {
-		if c.AsText {
+	return tablestatus.Following, describeColumns(f.state.Shape)
+}
+
+// describeColumns names the columns whose types answer queries differently than the source's.
+func describeColumns(shape *Shape) string {
+	var texts, remarks []string
+	for _, c := range shape.Columns {
+		if c.Remark != "" {
+			remarks = append(remarks, c.Name+" "+c.Remark)
+		} else if c.AsText {
 			texts = append(texts, c.Name)
 		}
 	}
 	if texts != nil {
-		return tablestatus.Following, "stored as text, since a value fits no other type: " + strings.Join(texts, ", ")
+		remarks = append(remarks, "stored as text, since a value fits no other type: "+strings.Join(texts, ", "))
 	}
-	return tablestatus.Following, ""
+	return strings.Join(remarks, "; ")
 }

@@ -38,9 +38,29 @@ func (c copies) Alter(ctx context.Context, sql string) error {
 	if err := c.db.run(ctx, "SET lock_wait_timeout = 1"); err != nil {
 		return err
 	}
-	_, err := c.Exec(ctx, sql)
+	err := c.withWideRows(ctx, func() error {
+		_, err := c.Exec(ctx, sql)
+		return err
+	})
 	return cmp.Or(err, c.db.run(ctx, "SET lock_wait_timeout = @@innodb_lock_wait_timeout"))
 }
+
+// withWideRows repeats DDL that InnoDB has refused because the longest possible row would not fit a
+// page, as with 200 texts. Without its strict mode, it refuses only a row that does not fit.
+func (c copies) withWideRows(ctx context.Context, run func() error) error {
+	const codeRowTooLarge = 1118
+	err := run()
+	if mysql.Code(err) != codeRowTooLarge {
+		return err
+	}
+	if c.db.run(ctx, "SET SESSION innodb_strict_mode = OFF") != nil {
+		return fmt.Errorf("it has too many long columns: leave some out, or run GRANT SESSION_VARIABLES_ADMIN ON *.* "+
+			"TO %s: %w", c.db.account, err)
+	}
+	return run()
+}
+
+func (copies) AllowChanges(context.Context, *dbsink.Table) error { return nil }
 
 func (copies) Literal(text string) string { return literal(text) }
 
@@ -73,7 +93,7 @@ func (c copies) Classify(err error) dbsink.Failure {
 		return dbsink.Missing
 	case 1205, mysql.CodeDeadlock:
 		return dbsink.Locked
-	case 1059, codeDuplicateColumn, 1070, 1071, 1072, 1089, 1117, 1166, 1170, 1173, 1283, 3152, 3750,
+	case 1059, codeDuplicateColumn, 1070, 1071, 1072, 1089, 1117, 1166, 1170, 1173, 1283, 3152, 3750, 4108,
 		1553, 1644, 1828, 1829, 3108, 3837, 3959, 4092: // limits, and the user's additions
 		return dbsink.Refused
 	}
@@ -113,7 +133,9 @@ func (c copies) Create(ctx context.Context, name dbsink.TableName, columns, comm
 	if row, _ := c.db.queryRow(ctx, "SELECT @@global.max_allowed_packet"); int(row.Int(0)) > c.db.packetMax {
 		return connect.Unavailable(errors.New("max_allowed_packet was raised, so the task connects again"))
 	}
-	return c.db.createTable(ctx, name, c.db.createSQL(name, columns)+" COMMENT = "+literal(comment))
+	return c.withWideRows(ctx, func() error {
+		return c.db.createTable(ctx, name, c.db.createSQL(name, columns)+" COMMENT = "+literal(comment))
+	})
 }
 
 func (c copies) Comment(ctx context.Context, t *dbsink.Table) (comment string, exists bool, err error) {
@@ -129,11 +151,16 @@ func (copies) Layout(shared *dbsink.Table) dbsink.Layout {
 	t := shared.Columns.(*table)
 	layout := dbsink.Layout{Types: map[string]string{}}
 	for _, c := range t.columns {
+		if c.isServersKey {
+			continue
+		}
 		layout.Columns = append(layout.Columns, c.name)
 		layout.Types[c.name] = c.typeSQL + " " + c.collation
 	}
 	for _, c := range cmp.Or(t.indexes[primaryIndex], &index{}).columns {
-		layout.Key = append(layout.Key, c.name)
+		if !c.isServersKey {
+			layout.Key = append(layout.Key, c.name)
+		}
 	}
 	return layout
 }

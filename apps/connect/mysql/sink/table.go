@@ -51,6 +51,8 @@ type column struct {
 	isGenerated bool
 	// isRequired is set for NOT NULL without a default.
 	isRequired bool
+	// isServersKey is set for the invisible primary key that MySQL can give a table without a key.
+	isServersKey bool
 }
 
 // family is a group of types that take the same literals.
@@ -117,7 +119,8 @@ func (db *database) describe(ctx context.Context, name dbsink.TableName) (*table
 			WHERE e.engine = t.engine) FROM information_schema.tables t WHERE %s`,
 		`SELECT column_name, column_type, data_type, collation_name, character_maximum_length, numeric_precision,
 			coalesce(numeric_scale, datetime_precision), generation_expression <> '',
-			is_nullable = 'NO' AND column_default IS NULL AND instr(extra, 'auto_increment') = 0
+			is_nullable = 'NO' AND column_default IS NULL AND instr(extra, 'auto_increment') = 0,
+			column_name = 'my_row_id' AND instr(extra, 'auto_increment') AND instr(extra, 'INVISIBLE')
 			FROM information_schema.columns WHERE %s ORDER BY ordinal_position`,
 		`SELECT index_name, column_name, sub_part FROM information_schema.statistics
 			WHERE %s AND non_unique = 0 ORDER BY index_name, seq_in_index`,
@@ -174,6 +177,7 @@ func (t *table) addColumn(row mysql.Row) {
 		scale: int(row.Int(6)), isGenerated: row.Int(7) == 1}
 	c.isUnsigned = strings.Contains(c.typeSQL, " unsigned")
 	c.isRequired = row.Int(8) == 1 && !c.isGenerated
+	c.isServersKey = row.Int(9) == 1
 	if c.family == floatFamily && row.Text(6) == "" {
 		c.scale = -1
 	}

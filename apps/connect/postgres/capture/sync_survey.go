@@ -239,7 +239,7 @@ func (d *database) describeSynced(ctx context.Context, entry *catalogTable, prot
 	if err := cmp.Or(err, t.checkSyncedFields()); err != nil {
 		return nil, nil, tablesync.Refusal{Reason: err}
 	}
-	return t, shape, nil
+	return t, shape, d.declareTypes(ctx, t, shape)
 }
 
 func (t *table) checkSyncedFields() error {

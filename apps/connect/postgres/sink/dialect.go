@@ -27,9 +27,11 @@ func Dialect() *dbsink.Dialect {
 		Schemes:        []string{"postgresql", "postgres"},
 		HasSchemas:     true,
 		FoldsNames:     true,
+		RefusesNUL:     true,
 		CutNameBytes:   nameBytesMax,
 		ColumnsMax:     columnsMax,
 		CheckName:      checkName,
+		SystemColumns:  []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"},
 		IsSystemSchema: isSystemSchema,
 		Locate:         locate,
 	}

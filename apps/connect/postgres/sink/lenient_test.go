@@ -144,12 +144,16 @@ func testEventsOfMySQL(f *fixture) {
 	f.wantColumns("made", "y integer, e text, s text, b bit varying, g jsonb, u numeric")
 	f.want("SELECT y, e, s, b, g->'srid', u FROM made", "2006|PG|a,b|1000000001|4326|18446744073709551615")
 
-	// The enum takes only the text in which PostGIS prints that point.
-	f.exec(`CREATE TYPE geometry AS ENUM ('0101000020e6100000000000000000f03f0000000000000040');
+	// This type keeps its text, which must be the one in which PostGIS prints that point.
+	f.exec(`CREATE TYPE geometry;
+		CREATE FUNCTION geometry_in(cstring) RETURNS geometry LANGUAGE internal STRICT AS 'textin';
+		CREATE FUNCTION geometry_out(geometry) RETURNS cstring LANGUAGE internal STRICT AS 'textout';
+		CREATE TYPE geometry (INPUT = geometry_in, OUTPUT = geometry_out, LIKE = text);
 		CREATE TABLE t (flag bool, n smallint, g geometry, long interval, short time, day date)`)
 	d, clock := f.open("t"), "|int64|"+cdc.MicroTimeName+"||-360000000000"
 	d.write(captured("flag|int16|||1", "n|boolean|||true", geometry, "long"+clock))
-	f.want("SELECT flag, n, long = '-100 hours' FROM t", "t|1|t")
+	f.want("SELECT flag, n, long = '-100 hours', g FROM t",
+		"t|1|t|0101000020e6100000000000000000f03f0000000000000040")
 	zero := captured("day|int32|" + cdc.DateName + `|"optional":true,|null`)
 	zero.Headers = append(zero.Headers, connect.Header{Key: "__troupe.value.day", Value: []byte("0000-00-00")})
 	d.write(zero)

@@ -140,7 +140,11 @@ func (s *shape) insertSQL(columns []*column) string {
 // matchSQL joins the table t with the staged lines s. $1 is their number, without which the planner
 // would expect thousands, and read the whole table for a single line.
 func (s *shape) matchSQL() string {
-	return fmt.Sprintf("(SELECT * FROM %s l LIMIT $1) s WHERE %s", s.stagedSQL(), list(s.columns[:s.Keys], "t.@ = s.@", " AND "))
+	var terms []string
+	for _, c := range s.columns[:s.Keys] {
+		terms = append(terms, c.matchSQL)
+	}
+	return fmt.Sprintf("(SELECT * FROM %s l LIMIT $1) s WHERE %s", s.stagedSQL(), strings.Join(terms, " AND "))
 }
 
 // moveSQL returns a statement for two staged lines, the old key and the new one. It deletes and

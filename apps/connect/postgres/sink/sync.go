@@ -2,9 +2,12 @@ package sink
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/troupe-broker/troupe/apps/connect/dbsink"
 	"github.com/troupe-broker/troupe/apps/connect/postgres"
@@ -13,12 +16,16 @@ import (
 )
 
 // copies implements [dbsink.Copies].
-type copies struct{ db *database }
+type copies struct {
+	db *database
+	// builtinTypes has the results of tryType that cannot change.
+	builtinTypes map[string]string
+}
 
 // Copies does without temporary tables, since each commit would have to empty those of all copies.
 func (db *database) Copies() dbsink.Copies {
 	db.lacksTemporary = true
-	return copies{db}
+	return copies{db, map[string]string{}}
 }
 
 const briefLock = "SET LOCAL lock_timeout = '1s'; "
@@ -39,6 +46,18 @@ func (c copies) Exec(ctx context.Context, sql string) (int64, error) {
 	return results[len(results)-1].CommandTag.RowsAffected(), nil
 }
 
+// AllowChanges sets a replica identity, without which a publication of the target forbids them.
+func (c copies) AllowChanges(ctx context.Context, t *dbsink.Table) error {
+	rows, err := c.db.query(ctx, `SELECT 1 FROM pg_class WHERE oid = to_regclass($1) AND relreplident = 'd'
+		AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = to_regclass($1) AND indisprimary)
+		AND EXISTS (SELECT FROM pg_publication_tables WHERE (schemaname, tablename) = ($2, $3))`,
+		t.SQL, t.Name.Schema, t.Name.Table)
+	if len(rows) == 0 {
+		return err
+	}
+	return c.Alter(ctx, "ALTER TABLE "+t.SQL+" REPLICA IDENTITY FULL")
+}
+
 func (c copies) Query(ctx context.Context, sql string) ([][]string, error) {
 	return c.db.query(ctx, sql)
 }
@@ -48,9 +67,7 @@ func (c copies) Alter(ctx context.Context, sql string) error {
 	return err
 }
 
-func (c copies) Literal(text string) string {
-	return c.LineLiteral([]byte(strings.ReplaceAll(text, `\`, `\\`) + "\n"))
-}
+func (copies) Literal(text string) string { return postgres.Literal(text) }
 
 // LineLiteral relies on COPY having the escapes of such a literal.
 func (copies) LineLiteral(line []byte) string {
@@ -67,7 +84,10 @@ func (c copies) Schema() string { return c.db.schema }
 func (copies) CheckRights(context.Context) error { return nil }
 
 func (copies) Classify(err error) dbsink.Failure {
+	refusal, _ := errors.AsType[*pgconn.PgError](err)
 	switch code := postgres.SQLState(err); {
+	case code == "22P02" && (refusal.Routine == "enum_in" || refusal.Routine == "record_in"):
+		return dbsink.Outdated
 	case code == "42P01", code == "42703", code == "3F000", code == noUniqueIndex:
 		return dbsink.Missing
 	case code == "55P03", code == "40P01":
@@ -78,7 +98,13 @@ func (copies) Classify(err error) dbsink.Failure {
 	return dbsink.Outage
 }
 
-func (copies) IsBadValue(err error) bool { return strings.HasPrefix(postgres.SQLState(err), "22") }
+// IsBadValue includes the check of a domain that the user has created in the target.
+func (copies) IsBadValue(err error) bool {
+	const checkViolation = "23514"
+	refusal, is := errors.AsType[*pgconn.PgError](err)
+	return strings.HasPrefix(postgres.SQLState(err), "22") ||
+		(is && refusal.Code == checkViolation && refusal.DataTypeName != "")
+}
 
 // textualTypes are sent as PostgreSQL's own text, so only a copy's column shows them.
 const textualTypes = "jsonb inet cidr macaddr macaddr8 int4range int8range numrange tsrange tstzrange daterange " +
@@ -135,7 +161,7 @@ func (copies) Layout(shared *dbsink.Table) dbsink.Layout {
 	layout := dbsink.Layout{Types: map[string]string{}, Key: t.key}
 	for _, c := range t.columns {
 		layout.Columns = append(layout.Columns, c.name)
-		layout.Types[c.name] = c.typeSQL
+		layout.Types[c.name] = c.declared
 	}
 	return layout
 }

@@ -68,8 +68,9 @@ func (c copies) Replace(ctx context.Context, name dbsink.TableName, live, aside 
 
 // copyFrozen fills a truncated table with rows that every snapshot sees. After an INSERT, older
 // transactions would see it as empty. Only COPY FROM can freeze, so another session reads the rows.
+// They pass as text, since some types of extensions have no binary form.
 func (c copies) copyFrozen(ctx context.Context, reader *database, to, from *dbsink.Table) error {
-	if err := (copies{reader}).Begin(ctx, 1); err != nil {
+	if err := (copies{db: reader}).Begin(ctx, 1); err != nil {
 		return err
 	}
 	columns := " (" + dbsink.JoinColumns(c, c.Layout(from).Columns) + ") "
@@ -81,10 +82,10 @@ func (c copies) copyFrozen(ctx context.Context, reader *database, to, from *dbsi
 	defer cancel()
 	reading.Go(func() {
 		buffer := bufio.NewWriterSize(pipe, 64<<10)
-		_, err := reader.conn.CopyTo(ctx, buffer, "COPY "+from.SQL+columns+"TO STDOUT (FORMAT binary)")
+		_, err := reader.conn.CopyTo(ctx, buffer, "COPY "+from.SQL+columns+"TO STDOUT")
 		pipe.CloseWithError(cmp.Or(err, buffer.Flush()))
 	})
-	_, err := c.db.conn.CopyFrom(ctx, rows, "COPY "+to.SQL+columns+"FROM STDIN (FORMAT binary, FREEZE)")
+	_, err := c.db.conn.CopyFrom(ctx, rows, "COPY "+to.SQL+columns+"FROM STDIN (FREEZE)")
 	return err
 }
 
@@ -108,12 +109,12 @@ func (c copies) columnClauses(ctx context.Context, old, next *table) (clauses []
 	for _, column := range next.columns {
 		switch present := old.byName[column.name]; {
 		case present == nil:
-			clauses = append(clauses, "ADD "+quote(column.name)+" "+column.typeSQL)
-		case present.typeSQL != column.typeSQL:
+			clauses = append(clauses, "ADD "+quote(column.name)+" "+column.declared)
+		case present.declared != column.declared:
 			if err := c.checkViews(ctx, old, column); err != nil {
 				return nil, err
 			}
-			clauses = append(clauses, "ALTER "+quote(column.name)+" TYPE "+column.typeSQL+" USING NULL")
+			clauses = append(clauses, "ALTER "+quote(column.name)+" TYPE "+column.declared+" USING NULL")
 		}
 	}
 	return clauses, nil
@@ -126,7 +127,7 @@ func (c copies) checkViews(ctx context.Context, t *table, retyped *column) error
 		return !strings.HasPrefix(sql, "DROP VIEW") && !strings.HasPrefix(sql, "DROP MATERIALIZED")
 	})
 	if len(statements) > 0 {
-		return dbsink.InTheWay("the column "+retyped.name+" becomes "+retyped.typeSQL, statements)
+		return dbsink.InTheWay("the column "+retyped.name+" becomes "+retyped.declared, statements)
 	}
 	return err
 }

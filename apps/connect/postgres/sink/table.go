@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,8 +49,15 @@ type column struct {
 	name string
 	// typeSQL is the type, or the base type of a domain. An array keeps the domain of its items.
 	typeSQL string
-	// kind is the name of that type in pg_type, or that of its items.
+	// declared is the type with its domain and its collation.
+	declared string
+	// kind is the name of the base type in pg_type, or that of its items. For an enum and a composite
+	// type it is "enum" or "record", since the user's name for it is no guide to its values.
 	kind string
+	// delimiter separates the items of an array. Zero is a comma.
+	delimiter byte
+	// matchSQL compares the column in the table t and in the lines s.
+	matchSQL string
 	// modifier is atttypmod, which has the length, precision or scale. It is -1 without one.
 	modifier    int
 	isArray     bool
@@ -68,7 +76,7 @@ type column struct {
 
 // describeSQL returns a row for each column, or one for a table without any. It follows domains,
 // and an array to its items, until it reaches a base type.
-const describeSQL = `SELECT n.nspname, c.relname, c.relhastriggers,
+var describeSQL = `SELECT n.nspname, c.relname, c.relhastriggers,
 	(c.relhastriggers OR c.relkind = 'p') AND EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid),
 	c.relkind IN ('r', 'p') AND NOT c.relrowsecurity AND NOT c.relhasrules,
 	a.attname, a.attgenerated <> '', a.attidentity = 'a',
@@ -81,7 +89,9 @@ const describeSQL = `SELECT n.nspname, c.relname, c.relhastriggers,
 		FROM pg_type WHERE oid = a.atttypid),
 	EXISTS (SELECT FROM pg_collation WHERE oid = a.attcollation AND NOT collisdeterministic),
 	base.is_array AND (SELECT typcategory = 'A' FROM pg_type WHERE oid = base.oid),
-	(SELECT typtype = 'e' FROM pg_type WHERE oid = base.oid), row_security_active(c.oid)
+	b.typtype, row_security_active(c.oid), ` + declaredSQL("a.atttypid", "a.atttypmod", "a.attcollation") + `, b.typdelim,
+	CASE WHEN b.typtype = 'b' AND NOT base.is_array AND NOT pg_type_is_visible(b.oid)
+		THEN b.typnamespace::regnamespace END, b.oid <> a.atttypid AND NOT base.is_array
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
 LEFT JOIN LATERAL (
@@ -95,6 +105,7 @@ LEFT JOIN LATERAL (
 	SELECT chain.*, (SELECT typname FROM pg_type WHERE oid = chain.oid),
 		(SELECT format_type(oid, modifier) FROM chain JOIN pg_type USING (oid) WHERE typtype <> 'd' ORDER BY depth LIMIT 1) AS declared
 	FROM chain ORDER BY depth DESC LIMIT 1) base ON true
+LEFT JOIN pg_type b ON b.oid = base.oid
 WHERE c.oid = to_regclass($1) ORDER BY a.attnum`
 
 // describe returns nil if there is no such table.
@@ -131,7 +142,11 @@ func (db *database) describe(ctx context.Context, name dbsink.TableName) (*table
 		c.isChecked = row[16] == "t"
 		c.hasArrayItems = row[18] == "t"
 		c.modifier, _ = strconv.Atoi(row[10])
-		isCollatedLoosely, isEnum := row[17] == "t", row[19] == "t"
+		isCollatedLoosely, isEnum := row[17] == "t", row[19] == "e"
+		c.kind = cmp.Or(map[string]string{"e": "enum", "c": "record"}[row[19]], c.kind)
+		c.declared = row[21]
+		c.delimiter = cmp.Or(row[22], ",")[0]
+		c.matchSQL = c.compareSQL(row[23], isEnum && row[24] == "t")
 		c.hasSpellings = isCollatedLoosely || !isEnum && postgres.HasSpellings(c.kind, c.modifier >= 0)
 		if row[8] == "t" {
 			t.key = append(t.key, c.name)
@@ -142,6 +157,19 @@ func (db *database) describe(ctx context.Context, name dbsink.TableName) (*table
 	slices.Sort(t.key)
 	t.MayLackKey = len(t.key) == 0 && t.takesCopy
 	return t, nil
+}
+
+// compareSQL returns the column's matchSQL. hiddenSchema has its type, unless that is in the search
+// path. A domain over an enum has no operators of its own.
+func (c *column) compareSQL(hiddenSchema string, isEnumDomain bool) string {
+	name, operator := quote(c.name), " = "
+	if hiddenSchema != "" {
+		operator = " OPERATOR(" + hiddenSchema + ".=) "
+	}
+	if isEnumDomain {
+		operator = "::" + c.typeSQL + operator
+	}
+	return "t." + name + operator + "s." + name
 }
 
 func (db *database) describeExisting(ctx context.Context, name dbsink.TableName) (*table, error) {
@@ -157,13 +185,17 @@ const lockDefinitions = "SELECT pg_advisory_xact_lock(x'74726f757065'::bigint)"
 
 // createTable creates a table with its schema, unless they exist. It needs lockDefinitions.
 func (db *database) createTable(ctx context.Context, name dbsink.TableName, columns string) error {
-	sql := "CREATE TABLE IF NOT EXISTS " + name.String() + " (" + columns + ")"
-	rows, err := db.query(ctx, "SELECT 1 FROM pg_namespace WHERE nspname = $1", name.Schema)
+	return db.createIn(ctx, name.Schema, "CREATE TABLE IF NOT EXISTS "+name.String()+" ("+columns+")")
+}
+
+// createIn runs statements after it has created their schema, unless that exists.
+func (db *database) createIn(ctx context.Context, schema, sql string) error {
+	rows, err := db.query(ctx, "SELECT 1 FROM pg_namespace WHERE nspname = $1", schema)
 	if err != nil {
 		return err
 	}
-	if name.Schema != "" && len(rows) == 0 { // IF NOT EXISTS would need the right to create one
-		sql = "CREATE SCHEMA " + quote(name.Schema) + "; " + sql
+	if schema != "" && len(rows) == 0 { // IF NOT EXISTS would need the right to create one
+		sql = "CREATE SCHEMA " + quote(schema) + "; " + sql
 	}
 	_, err = db.exec(ctx, sql)
 	return err

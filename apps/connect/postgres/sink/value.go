@@ -2,6 +2,7 @@ package sink
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -90,10 +91,8 @@ func (e encoder) appendArray(dst []byte, c *column, d connect.Data) (_ []byte, e
 	}
 	dst = append(dst, '{')
 	for i, value := range values {
-		if i > 0 && c.kind == "box" {
-			dst = append(dst, ';')
-		} else if i > 0 {
-			dst = append(dst, ',')
+		if i > 0 {
+			dst = append(dst, cmp.Or(c.delimiter, ','))
 		}
 		item := connect.Data{Schema: convert.Items(d.Schema), Value: value}
 		switch _, isNested := value.([]any); {
