@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/catalog"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/delta"
+	"github.com/troupe-broker/troupe/apps/connect/iceberg/fileio"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/synced"
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -86,6 +87,7 @@ func (s *session) syncOptions() synced.Options {
 		Options: delta.Options{Retry: s.retry, Directories: s.task.Directories, BufferBytes: s.options.bufferBytes,
 			Tables: max(len(s.task.Partitions), 1)},
 		Namespace:         config.Text(namespaceSetting),
+		Warehouse:         config.Text(fileio.Prefix + "warehouse"),
 		Interval:          cmp.Or(config.Duration(intervalSetting), interval),
 		CreateProperties:  properties,
 		WriteProperties:   s.options.writeProperties,

@@ -133,3 +133,31 @@ func TestCapturesChooseTheSameTables(t *testing.T) {
 		}
 	}
 }
+
+func TestCapturesExcludeTheSameColumns(t *testing.T) {
+	f := Flags{ExcludeColumns: []string{"secret*, users.pin", "crm.*.note"}}
+	p, s := mustParse(t, f, "postgres://u@h/d", "lake")
+	list, err := capture.CompilePatterns(s.Values["column.exclude.list"])
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]bool{"a.b.Secret_key": true, "a.secrets.id": false, "a.b.top_secret": false,
+		"a.users.pin": true, "a.old_users.pin": false, "crm.b.note": true, "a.b.note": false} {
+		parts := strings.Split(name, ".")
+		table := tablesync.Name{Schema: parts[0], Table: parts[1]}
+		if p.Tables.Excludes(table, parts[2]) != want || list.Match(name) != want {
+			t.Errorf("%s: want %t", name, want)
+		}
+	}
+}
+
+func TestS3TablesGetsLowerCaseNames(t *testing.T) {
+	name := tablesync.Name{Product: tablesync.Postgres, Schema: "Sales", Table: "_Order-Items"}
+	for warehouse, want := range map[string]string{"lake": "Sales _Order-Items",
+		"arn:aws:s3tables:us-east-1:1:bucket/lake": "sales order_items"} {
+		p, _ := mustParse(t, Flags{}, "postgres://u@h/d", "https://catalog.test/?warehouse="+warehouse)
+		if schema, table := p.CopyName(name); schema+" "+table != want {
+			t.Errorf("%s has the copy %s.%s", warehouse, schema, table)
+		}
+	}
+}

@@ -11,14 +11,16 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/troupe-broker/troupe/apps/connect/iceberg/catalog"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // Flags are the flags that the table commands share.
 type Flags struct {
 	SourcePasswordFile, TargetPasswordFile string
-	// Tables and Exclude have lists with commas.
-	Tables, Exclude []string
+	// Tables, Exclude and ExcludeColumns have lists with commas.
+	Tables, Exclude, ExcludeColumns []string
 }
 
 // Pair is the meaning of a command's arguments and [Flags].
@@ -32,6 +34,8 @@ func (f *Flags) Add(set *pflag.FlagSet) {
 	set.StringArrayVar(&f.Tables, "tables", nil,
 		"only these `tables`: TABLE or SCHEMA.TABLE, with commas between them and * for any text")
 	set.StringArrayVar(&f.Exclude, "exclude", nil, "leave out these `tables`")
+	set.StringArrayVar(&f.ExcludeColumns, "exclude-columns", nil,
+		"leave out these `columns`: COLUMN, TABLE.COLUMN or SCHEMA.TABLE.COLUMN, with * for any text")
 	set.StringVar(&f.SourcePasswordFile, "source-password-file", "",
 		"a `file` with the source's password (or set TROUPE_SOURCE_PASSWORD)")
 	set.StringVar(&f.TargetPasswordFile, "target-password-file", "",
@@ -52,7 +56,7 @@ func (f *Flags) Parse(source, target string) (p *Pair, err error) {
 	if err != nil {
 		return nil, err
 	}
-	p.Tables, err = newTables(p.Source, f.Tables, f.Exclude)
+	p.Tables, err = newTables(p.Source, f)
 	return p, err
 }
 
@@ -62,6 +66,19 @@ func (p *Pair) IsOneDatabase() bool {
 	_, source, _ := strings.Cut(p.Source.location, "://")
 	_, target, _ := strings.Cut(p.Target.location, "://")
 	return source == target && p.Source.user == p.Target.user
+}
+
+// CopyName returns the name that the sync gives a copy. An empty schema is the connection's.
+func (p *Pair) CopyName(n tablesync.Name) (schema, table string) {
+	to := p.Target
+	n = catalog.FoldSource(to.parameters["warehouse"], n)
+	switch {
+	case to.Kind == Postgres:
+		return n.InPostgres()
+	case to.Kind == Catalog && to.Schema == "":
+		return n.Schema, n.Table
+	}
+	return to.Schema, n.InMySQL()
 }
 
 // CheckNames refuses a target in which the copies cannot have the names that the sync gives them.

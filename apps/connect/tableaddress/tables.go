@@ -3,6 +3,7 @@ package tableaddress
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,22 +12,23 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 )
 
-// Tables is the choice of --tables and --exclude. As in the captures, names match in either case.
+// Tables is the choice of --tables, --exclude and --exclude-columns. As in the captures, names
+// match in either case.
 type Tables struct {
 	// schema is the only schema or database of the source, or empty.
-	schema           string
-	include, exclude []pattern
+	schema                    string
+	include, exclude, columns []pattern
 	// lists has the settings that make a capture choose the same tables.
 	lists map[string]string
 }
 
-// pattern matches SCHEMA.TABLE.
+// pattern matches SCHEMA.TABLE, or SCHEMA.TABLE.COLUMN.
 type pattern struct {
 	*regexp.Regexp
 	given string
 }
 
-func newTables(source *Address, include, exclude []string) (t *Tables, err error) {
+func newTables(source *Address, f *Flags) (t *Tables, err error) {
 	t = &Tables{schema: source.Schema, lists: map[string]string{}}
 	if source.Kind == MySQL {
 		t.schema = source.Database
@@ -34,12 +36,27 @@ func newTables(source *Address, include, exclude []string) (t *Tables, err error
 	} else if t.schema != "" {
 		t.lists["schema.include.list"] = literal(t.schema)
 	}
-	t.include, err = t.compile("--tables", "table.include.list", include)
-	if err != nil {
-		return nil, err
+	t.include, err = t.compile("--tables", "table.include.list", f.Tables, t.tableExpression)
+	if err == nil {
+		t.exclude, err = t.compile("--exclude", "table.exclude.list", f.Exclude, t.tableExpression)
 	}
-	t.exclude, err = t.compile("--exclude", "table.exclude.list", exclude)
+	if err == nil {
+		t.columns, err = t.compile("--exclude-columns", "column.exclude.list", f.ExcludeColumns, columnExpression)
+	}
 	return t, err
+}
+
+func (t *Tables) tableExpression(given string) string {
+	expression := strings.ReplaceAll(literal(given), `\*`, ".*")
+	if strings.Contains(given, ".") {
+		return expression
+	}
+	return cmp.Or(literal(t.schema), "[^.]*") + `\.` + expression
+}
+
+// columnExpression keeps a star within its part, so that secret* leaves the table secrets alone.
+func columnExpression(given string) string {
+	return `(?:.*\.)?` + strings.ReplaceAll(literal(given), `\*`, "[^.]*")
 }
 
 // literal returns the expression for a name in a capture's list, which counts commas and braces.
@@ -47,20 +64,18 @@ func literal(name string) string {
 	return strings.NewReplacer(",", `\,`, `\\`, `[\\]`, `\{`, `[\x7b]`).Replace(regexp.QuoteMeta(name))
 }
 
-func (t *Tables) compile(flag, setting string, lists []string) (all []pattern, err error) {
+func (t *Tables) compile(flag, setting string, lists []string, expressionOf func(string) string) (
+	all []pattern, err error) {
 	if len(lists) == 0 {
 		return nil, nil
 	}
 	var expressions []string
 	for given := range strings.SplitSeq(strings.Join(lists, ","), ",") {
 		given = strings.TrimSpace(given)
-		expression := strings.ReplaceAll(literal(given), `\*`, ".*")
-		if !strings.Contains(given, ".") {
-			expression = cmp.Or(literal(t.schema), "[^.]*") + `\.` + expression
-		}
+		expression := expressionOf(given)
 		compiled, err := regexp.Compile("(?i)^(?:" + expression + ")$")
 		if err != nil || given == "" {
-			return nil, fmt.Errorf("%s: %.100q is no name: write TABLE or SCHEMA.TABLE", flag, given)
+			return nil, fmt.Errorf("%s: %.100q is no name: write names with commas between them", flag, given)
 		}
 		all = append(all, pattern{compiled, given})
 		expressions = append(expressions, expression)
@@ -81,14 +96,28 @@ func (t *Tables) Has(n tablesync.Name) bool {
 		!slices.ContainsFunc(t.exclude, matches)
 }
 
-// Choose returns the chosen tables among all of the source. It fails if an entry of --tables
-// matches nothing.
-func (t *Tables) Choose(all []tablesync.Name) ([]tablesync.Name, error) {
+// Excludes reports whether a column is left out.
+func (t *Tables) Excludes(n tablesync.Name, column string) bool {
+	return slices.ContainsFunc(t.columns, func(p pattern) bool { return p.MatchString(n.String() + "." + column) })
+}
+
+// Check fails if an entry of --tables or --exclude-columns matches nothing. A mistyped column would
+// be copied. The map has the columns of each table of the source.
+func (t *Tables) Check(columns map[tablesync.Name][]string) error {
+	tables := slices.Collect(maps.Keys(columns))
 	for _, p := range t.include {
 		matches := func(n tablesync.Name) bool { return t.isCandidate(n) && p.MatchString(n.String()) }
-		if !slices.ContainsFunc(all, matches) {
-			return nil, fmt.Errorf("--tables: %.100q matches no table that the user can see in the source", p.given)
+		if !slices.ContainsFunc(tables, matches) {
+			return fmt.Errorf("--tables: %.100q matches no table that the user can see in the source", p.given)
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(n tablesync.Name) bool { return !t.Has(n) }), nil
+	for _, p := range t.columns {
+		if !slices.ContainsFunc(tables, func(n tablesync.Name) bool {
+			matches := func(column string) bool { return p.MatchString(n.String() + "." + column) }
+			return slices.ContainsFunc(columns[n], matches)
+		}) {
+			return fmt.Errorf("--exclude-columns: %.100q matches no column that the user can see in the source", p.given)
+		}
+	}
+	return nil
 }

@@ -16,6 +16,7 @@ import (
 	postgressink "github.com/troupe-broker/troupe/apps/connect/postgres/sink"
 	"github.com/troupe-broker/troupe/apps/connect/tableaddress"
 	"github.com/troupe-broker/troupe/apps/connect/tablediff"
+	"github.com/troupe-broker/troupe/apps/connect/tablediff/stored"
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/apps/connect/task"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -41,36 +42,37 @@ func (s *syncCommand) admit(ctx context.Context, isNew bool) (held *claim, err e
 	if err != nil {
 		return nil, err
 	}
-	if !isNew {
-		if _, err := s.chooseTables(ctx); err != nil {
-			s.out.say("warning", "Warning: %v", err)
-		}
-		return held, nil
+	if isNew {
+		err = checkDistinct(ctx, s.pipeline.Pair)
 	}
-	if err := s.checkNew(ctx); err != nil {
+	var chosen tablediff.Inventory
+	if err == nil {
+		chosen, err = s.chooseTables(ctx)
+	}
+	if err == nil && isNew {
+		err = s.checkNew(ctx, chosen.Tables)
+	}
+	if err != nil && isNew {
 		held.release()
 		return nil, err
 	}
+	if err != nil {
+		s.out.say("warning", "Warning: %v", err)
+	}
+	s.omissions = describeOmissions(ctx, s.pipeline.Pair, chosen.LeftOut)
 	return held, nil
 }
 
-func (s *syncCommand) checkNew(ctx context.Context) error {
-	if err := checkDistinct(ctx, s.pipeline.Pair); err != nil {
-		return err
-	}
-	names, err := s.chooseTables(ctx)
-	if err != nil {
-		return err
-	}
+func (s *syncCommand) checkNew(ctx context.Context, tables []stored.Entry) error {
 	_, sourceErr := s.checkConnector(ctx, "SOURCE", s.pipeline.capture)
 	sink, targetErr := s.checkConnector(ctx, "TARGET", s.pipeline.sink)
 	if err := errors.Join(sourceErr, targetErr); err != nil {
 		return err
 	}
-	if err := s.checkCopies(ctx, sink, names); err != nil {
+	if err := s.checkCopies(ctx, sink, tables); err != nil {
 		return errors.New(sink.Redact(err.Error()))
 	}
-	if len(names) == 0 {
+	if len(tables) == 0 {
 		s.out.say("warning", "The source has no table to sync yet. New tables are copied as they appear.")
 	}
 	return nil
@@ -106,33 +108,41 @@ func messagesOf(err error) (all []string) {
 }
 
 // chooseTables lists the tables to sync, and refuses two whose copies would have the same name.
-func (s *syncCommand) chooseTables(ctx context.Context) ([]tablesync.Name, error) {
+func (s *syncCommand) chooseTables(ctx context.Context) (tablediff.Inventory, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	names, err := tablediff.ListTables(ctx, s.pipeline.Source)
-	if err == nil {
-		names, err = s.pipeline.Tables.Choose(names)
-	}
-	s.expected = len(names)
-	to := s.pipeline.Target
-	keepsSchemas := to.Kind == tableaddress.Postgres || (to.Kind == tableaddress.Catalog && to.Schema == "")
-	errs, owners := []error{err}, map[string]tablesync.Name{}
-	for _, name := range names {
-		copyName := name.String()
-		if !keepsSchemas {
-			copyName = name.InMySQL()
-		}
+	chosen, err := tablediff.TakeInventory(ctx, s.pipeline.Pair)
+	s.expected = len(chosen.Tables)
+	errs, owners := []error{err}, map[stored.Name]tablesync.Name{}
+	for _, t := range chosen.Tables {
+		var copyName stored.Name
+		copyName.Schema, copyName.Table = s.pipeline.CopyName(t.Name)
 		if other, isTaken := owners[copyName]; isTaken {
 			errs = append(errs, fmt.Errorf("%s and %s would both be copied to %s: leave one out with --exclude",
-				other, name, copyName))
+				other, t.Name, copyName))
 		}
-		owners[copyName] = name
+		owners[copyName] = t.Name
 	}
-	return names, errors.Join(errs...)
+	return chosen, errors.Join(errs...)
+}
+
+// checkColumns refuses the names that a target's columns cannot have.
+func checkColumns(target tableaddress.Kind, names []string) error {
+	dialect := map[tableaddress.Kind]func() *dbsink.Dialect{tableaddress.Postgres: postgressink.Dialect,
+		tableaddress.MySQL: mysqlsink.Dialect}[target]
+	if dialect == nil {
+		return nil
+	}
+	for _, name := range names {
+		if err := dialect().CheckColumn(name); err != nil {
+			return tablesync.Refuse("%v: rename the column, or leave it out with --exclude-columns", err)
+		}
+	}
+	return nil
 }
 
 // checkCopies refuses the tables that the sink would stop at once.
-func (s *syncCommand) checkCopies(ctx context.Context, sink *plan.Plan, names []tablesync.Name) error {
+func (s *syncCommand) checkCopies(ctx context.Context, sink *plan.Plan, tables []stored.Entry) error {
 	const shownMax = 20
 	open := dbsink.Dialects{postgressink.Dialect(), mysqlsink.Dialect()}.OpenTarget
 	if s.pipeline.Target.IsIceberg() {
@@ -144,22 +154,23 @@ func (s *syncCommand) checkCopies(ctx context.Context, sink *plan.Plan, names []
 	}
 	defer target.Close()
 	var errs []error
-	for _, name := range names {
-		table, stored, err := target.Open(ctx, name)
+	for _, t := range tables {
+		table, state, err := target.Open(ctx, t.Name)
 		if err == nil {
 			table.Close()
+			err = checkColumns(s.pipeline.Target.Kind, t.Columns)
 		}
-		if err == nil && stored.Topic != "" && !strings.HasPrefix(stored.Topic, s.pipeline.name.prefix()+".") {
-			other, _, _ := strings.Cut(strings.TrimPrefix(stored.Topic, syncName("").prefix()), ".")
+		if err == nil && state.Topic != "" && !strings.HasPrefix(state.Topic, s.pipeline.name.prefix()+".") {
+			other, _, _ := strings.Cut(strings.TrimPrefix(state.Topic, syncName("").prefix()), ".")
 			err = tablesync.Refuse("its copy belongs to the sync %s: give that as --name, or drop the copy", other)
 		}
-		if err == nil && stored.Topic != "" {
+		if err == nil && state.Topic != "" {
 			err = s.checkOrigin()
 		}
 		if err == nil {
 			continue
 		}
-		errs = append(errs, fmt.Errorf("TARGET: %s: %w", name, err))
+		errs = append(errs, fmt.Errorf("TARGET: %s: %w", t.Name, err))
 		if _, isRefusal := errors.AsType[tablesync.Refusal](err); !isRefusal {
 			break
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/cli"
 	"github.com/troupe-broker/troupe/apps/connect/convert"
+	"github.com/troupe-broker/troupe/apps/connect/dbsink"
 	"github.com/troupe-broker/troupe/apps/connect/plan"
 	"github.com/troupe-broker/troupe/apps/connect/state"
 	"github.com/troupe-broker/troupe/apps/connect/tableaddress"
@@ -28,7 +29,7 @@ type syncCommand struct {
 	prints, removes bool
 	isNewSource     bool
 	untilIdle       time.Duration
-	logLevel        string
+	logLevel, types string
 
 	pipeline *pipeline
 	out      *printer
@@ -36,6 +37,8 @@ type syncCommand struct {
 	env *task.Environment
 	// expected counts the tables that the checks have found in the source.
 	expected int
+	// omissions has the checks' notes on what the copies lack.
+	omissions []string
 	// sourceMayDiffer is set unless the name or the state shows the same source as before.
 	sourceMayDiffer bool
 }
@@ -67,6 +70,8 @@ A PostgreSQL source retains WAL while the sync is stopped. When you are done, ru
 	f.BoolVar(&s.removes, "remove", false, "remove the sync's slot, publication and state; the copies stay")
 	f.BoolVar(&s.isNewSource, "new-source", false, "with --name: let another SOURCE than before replace the copies")
 	f.Var(when.Flag(&s.untilIdle, 0), "until-idle", "end once all tables are copied, and none has changed for this long")
+	f.StringVar(&s.types, "types", "", "between PostgreSQL servers, give the copies the `kind` of types source or wide; "+
+		"a new sync takes the source's")
 	f.StringVar(&s.logLevel, "log-level", "error", "the least `level` of the log's lines: debug, info, warn or error")
 	return c
 }
@@ -77,6 +82,8 @@ func (s *syncCommand) run(c *cobra.Command, args []string) error {
 		return usagef("--until-idle %v: write a duration above 0, such as 5s", s.untilIdle)
 	case s.prints && s.removes, (s.prints || s.removes) && s.untilIdle > 0:
 		return usagef("choose one of --print, --remove and --until-idle")
+	case s.types != "" && s.types != dbsink.SourceTypes && s.types != dbsink.WideTypes:
+		return usagef("--types %s: write source or wide", s.types)
 	}
 	pair, err := s.addresses.Parse(args[0], args[1])
 	if err == nil {
@@ -84,6 +91,12 @@ func (s *syncCommand) run(c *cobra.Command, args []string) error {
 	}
 	if err != nil {
 		return cli.Usage(err)
+	}
+	if s.types != "" {
+		if pair.Source.Kind != tableaddress.Postgres || pair.Target.Kind != tableaddress.Postgres {
+			return usagef("--types is for a sync between PostgreSQL servers")
+		}
+		s.pipeline.sink.Values[dbsink.TypesSetting] = s.types
 	}
 	if s.prints {
 		return s.pipeline.print(c.OutOrStdout(), s.isJSON)
@@ -133,6 +146,9 @@ func (s *syncCommand) runConnectors(ctx context.Context, cluster *state.Cluster,
 			p.name.slot())
 	} else {
 		s.out.say("note", "It reads the source's binlog, and creates nothing there.")
+	}
+	for _, note := range s.omissions {
+		s.out.say("note", "%s", note)
 	}
 	foreground, err := worker.Run(ctx, worker.Options{Client: cluster.Client, Connectors: catalog.Connectors,
 		Group: s.group, Name: "sync", Directories: catalog.Directories, SecretVariables: catalog.Secrets.Variables,

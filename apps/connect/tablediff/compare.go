@@ -95,16 +95,17 @@ func Compare(ctx context.Context, o Options) (*Report, error) {
 
 // addTables adds the chosen tables that a report lacks.
 func (c *comparison) addTables(ctx context.Context, from stored.Database, r *Report) (added []*tableDiff, err error) {
-	all, err := from.List(ctx)
+	chosen, err := takeInventory(ctx, from, c.Tables)
 	if err != nil {
 		return nil, err
 	}
-	chosen, err := c.Tables.Choose(all)
+	r.LeftOut = chosen.LeftOut
 	known := map[string]bool{}
 	for _, t := range r.Tables {
 		known[t.Table] = true
 	}
-	for _, name := range chosen {
+	for _, entry := range chosen.Tables {
+		name := entry.Name
 		if known[name.String()] {
 			continue
 		}
@@ -117,7 +118,7 @@ func (c *comparison) addTables(ctx context.Context, from stored.Database, r *Rep
 		added = append(added, t)
 		r.Tables = append(r.Tables, t.report)
 	}
-	return added, err
+	return added, nil
 }
 
 func (c *comparison) run(ctx context.Context, tables []*tableDiff) error {

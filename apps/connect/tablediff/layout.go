@@ -22,8 +22,8 @@ type layout struct {
 	// places and spell have each side's places and spellings of those columns.
 	places [2][]int
 	spell  [2][]canonical.Func
-	// missing, extra and unsent name the columns that only one side has.
-	missing, extra, unsent []string
+	// missing, extra, unsent and invisible name the columns that only one side has.
+	missing, extra, unsent, invisible []string
 }
 
 func newLayout(tables [2]*stored.Table, isIgnored func(column string) bool) *layout {
@@ -44,6 +44,8 @@ func newLayout(tables [2]*stored.Table, isIgnored func(column string) bool) *lay
 		case isIgnored(c.Name):
 		case copies[i] >= 0:
 			l.addColumn(i, copies[i])
+		case c.IsInvisible:
+			l.invisible = append(l.invisible, c.Name)
 		case c.IsUnsent:
 			l.unsent = append(l.unsent, c.Name)
 		default:
@@ -51,7 +53,7 @@ func newLayout(tables [2]*stored.Table, isIgnored func(column string) bool) *lay
 		}
 	}
 	for i, c := range tables[target].Columns {
-		if !slices.Contains(copies, i) && !isIgnored(c.Name) {
+		if !slices.Contains(copies, i) && !isIgnored(c.Name) && !c.IsInvisible {
 			l.extra = append(l.extra, c.Name)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/troupe-broker/troupe/apps/connect/tableaddress"
 	"github.com/troupe-broker/troupe/apps/connect/tablediff/stored"
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 )
@@ -27,17 +26,13 @@ func (o *Options) checkTargetName() error {
 
 // copyOf returns the name of a table's copy. Only a dot in the pattern itself ends a schema.
 func (o *Options) copyOf(n tablesync.Name) stored.Name {
-	switch dot := strings.LastIndexByte(o.TargetName, '.'); {
-	case o.TargetName != "":
-		schema := cmp.Or(fillName(o.TargetName[:max(dot, 0)], n), o.Target.Schema)
-		return stored.Name{Schema: schema, Table: fillName(o.TargetName[dot+1:], n)}
-	case o.Target.Kind == tableaddress.Postgres:
-		schema, table := n.InPostgres()
+	if o.TargetName == "" {
+		schema, table := o.CopyName(n)
 		return stored.Name{Schema: schema, Table: table}
-	case o.Target.Kind == tableaddress.Catalog && o.Target.Schema == "":
-		return stored.Name{Schema: n.Schema, Table: n.Table}
 	}
-	return stored.Name{Schema: o.Target.Schema, Table: n.InMySQL()}
+	dot := strings.LastIndexByte(o.TargetName, '.')
+	schema := cmp.Or(fillName(o.TargetName[:max(dot, 0)], n), o.Target.Schema)
+	return stored.Name{Schema: schema, Table: fillName(o.TargetName[dot+1:], n)}
 }
 
 // compileColumns returns an expression for the end of a column's full name. Zero bytes stand before
@@ -52,5 +47,6 @@ func compileColumns(patterns []string) (*regexp.Regexp, error) {
 }
 
 func (c *comparison) isIgnored(table stored.Name, column string) bool {
-	return c.ignored.MatchString("\x00" + table.Schema + "\x00" + table.Table + "\x00" + column)
+	return c.ignored.MatchString("\x00"+table.Schema+"\x00"+table.Table+"\x00"+column) ||
+		c.Tables.Excludes(tablesync.Name{Schema: table.Schema, Table: table.Table}, column)
 }

@@ -9,18 +9,7 @@ import (
 	postgres "github.com/troupe-broker/troupe/apps/connect/postgres/tableread"
 	"github.com/troupe-broker/troupe/apps/connect/tableaddress"
 	"github.com/troupe-broker/troupe/apps/connect/tablediff/stored"
-	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 )
-
-// ListTables returns the tables of a source, without partitions and working copies.
-func ListTables(ctx context.Context, a *tableaddress.Address) ([]tablesync.Name, error) {
-	database, err := openDatabase(ctx, a)
-	if err != nil {
-		return nil, err
-	}
-	defer database.Close()
-	return database.List(ctx)
-}
 
 func openDatabase(ctx context.Context, a *tableaddress.Address) (stored.Database, error) {
 	if a.Kind == tableaddress.Postgres {

@@ -23,6 +23,9 @@ func (p *page) line(format string, args ...any) {
 // String returns the report for a terminal.
 func (r *Report) String() string {
 	var p page
+	for _, omission := range r.LeftOut {
+		p.line("not compared: %s", omission)
+	}
 	for _, t := range r.Tables {
 		p.table(t)
 	}
@@ -72,6 +75,7 @@ func (p *page) table(t *TableReport) {
 	p.list("extra columns", t.ExtraColumns)
 	p.list("different columns", counts)
 	p.list("generated columns that are not copied", t.SkippedColumns)
+	p.list("invisible columns that are not copied", t.InvisibleColumns)
 	p.rows("missing row", t.Missing, t.Key)
 	p.rows("extra row", t.Extra, t.Key)
 	p.rows("different row", t.Different, t.Key)

@@ -20,6 +20,8 @@ type Report struct {
 	Target  string         `json:"target"`
 	IsEqual bool           `json:"equal"`
 	Tables  []*TableReport `json:"tables"`
+	// LeftOut has no part in IsEqual.
+	LeftOut []Omission `json:"left_out,omitempty"`
 }
 
 // TableReport has the differences of a table. Missing things are only in the source, and extra
@@ -43,6 +45,8 @@ type TableReport struct {
 	ExtraColumns   []string `json:"extra_columns,omitempty"`
 	// SkippedColumns are PostgreSQL's generated columns that the copy lacks.
 	SkippedColumns []string `json:"skipped_columns,omitempty"`
+	// InvisibleColumns are missing in the copy, and SELECT * does not show them in the source.
+	InvisibleColumns []string `json:"invisible_columns,omitempty"`
 	// DifferentColumns counts the different rows by column.
 	DifferentColumns map[string]int64 `json:"different_columns,omitempty"`
 }
@@ -82,6 +86,7 @@ func (t *TableReport) conclude(l *layout) {
 	t.MissingColumns = l.missing
 	t.ExtraColumns = l.extra
 	t.SkippedColumns = l.unsent
+	t.InvisibleColumns = l.invisible
 	switch {
 	case l.tables[target] == nil:
 		t.Result = Missing

@@ -7,19 +7,31 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
+	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 const locationProperty = "table-root"
 
-// TableFor returns the name of a topic's table. S3 Tables allows only lower-case letters, digits
-// and inner underscores, also behind Glue's endpoint.
+// TableFor returns the name of a topic's table.
 func TableFor(c connect.Config, topic string) string {
-	name, warehouse := strings.ReplaceAll(topic, ".", "_"), lowered(c, "warehouse")
-	if strings.Contains(warehouse, ":s3tables:") || strings.Contains(warehouse, ":s3tablescatalog/") {
-		return strings.Trim(strings.ToLower(strings.ReplaceAll(name, "-", "_")), "_")
+	return foldName(lowered(c, "warehouse"), strings.ReplaceAll(topic, ".", "_"))
+}
+
+// FoldSource returns the name from which a synced table's copy gets its name in a warehouse.
+func FoldSource(warehouse string, n tablesync.Name) tablesync.Name {
+	n.Schema = foldName(strings.ToLower(warehouse), n.Schema)
+	n.Table = foldName(strings.ToLower(warehouse), n.Table)
+	return n
+}
+
+// foldName obeys S3 Tables, which allows only lower-case letters, digits and inner underscores,
+// also behind Glue's endpoint.
+func foldName(warehouse, name string) string {
+	if !strings.Contains(warehouse, ":s3tables:") && !strings.Contains(warehouse, ":s3tablescatalog/") {
+		return name
 	}
-	return name
+	return strings.Trim(strings.ToLower(strings.NewReplacer("-", "_", ".", "_").Replace(name)), "_")
 }
 
 // sendDefinition leaves the location to the catalog, unless the settings have a root or the catalog

@@ -17,8 +17,8 @@ import (
 // Options are the sink's settings.
 type Options struct {
 	delta.Options
-	// Namespace is passed to [catalog.CopyName].
-	Namespace string
+	// Namespace is passed to [catalog.CopyName], and Warehouse to [catalog.FoldSource].
+	Namespace, Warehouse string
 	// Interval is the least time between two commits of a copy's changes.
 	Interval                          time.Duration
 	CreateProperties, WriteProperties map[string]string
@@ -46,7 +46,8 @@ func NewTarget(c catalog.Catalog, o Options) tablesync.Target {
 
 // Open implements [tablesync.Target].
 func (t *target) Open(ctx context.Context, source tablesync.Name) (tablesync.Table, tablesync.State, error) {
-	name, err := catalog.CopyName(source, t.options.Namespace, t.catalog.IsDirectory())
+	name, err := catalog.CopyName(catalog.FoldSource(t.options.Warehouse, source), t.options.Namespace,
+		t.catalog.IsDirectory())
 	if err != nil {
 		return nil, tablesync.State{}, tablesync.Refuse("%w; rename the table, or leave it out", err)
 	}

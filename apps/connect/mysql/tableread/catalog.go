@@ -12,18 +12,29 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 )
 
-// List returns the tables of the database, without the working copies of online schema changes.
-func (r *Reader) List(ctx context.Context) (all []tablesync.Name, err error) {
+// List implements [stored.Database].
+func (r *Reader) List(ctx context.Context) (all stored.Listing, err error) {
+	named, err := r.query(ctx, "SELECT table_name, column_name FROM information_schema.columns "+
+		"WHERE table_schema = DATABASE() ORDER BY ordinal_position")
+	if err != nil {
+		return all, err
+	}
+	columns := map[string][]string{}
+	for _, row := range named {
+		columns[row.Text(0)] = append(columns[row.Text(0)], row.Text(1))
+	}
 	rows, err := r.query(ctx, "SHOW FULL TABLES WHERE Table_type IN ('BASE TABLE', 'SYSTEM VERSIONED')")
 	working := regexp.MustCompile(
 		`^(?:_+(.+?)(?:_\d{14})?_(?:gho|ghc|ghk|del|new|old)|lhm(?:n|a_\d{4}(?:_\d\d){5}_\d{3})_(.+))$`)
 	for _, row := range rows {
 		match := working.FindStringSubmatch(row.Text(0))
 		isOriginal := func(other mysql.Row) bool { return strings.TrimLeft(other.Text(0), "_") == match[1]+match[2] }
-		if match == nil || !slices.ContainsFunc(rows, isOriginal) {
-			name := tablesync.Name{Product: tablesync.MySQL, Schema: r.server.Database.Text, Table: row.Text(0)}
-			all = append(all, name)
+		t := stored.Entry{Columns: columns[row.Text(0)],
+			Name: tablesync.Name{Product: tablesync.MySQL, Schema: r.server.Database.Text, Table: row.Text(0)}}
+		if match != nil && slices.ContainsFunc(rows, isOriginal) {
+			t.LeftOutAs = "working tables of online schema changes"
 		}
+		all.Tables = append(all.Tables, t)
 	}
 	return all, err
 }
@@ -68,6 +79,7 @@ func (r *Reader) describe(ctx context.Context, name stored.Name) (*stored.Table,
 	if err != nil {
 		return nil, err
 	}
+	const extra = 6
 	t := &stored.Table{Name: name}
 	for _, row := range rows {
 		declared := row.Text(1)[:strings.IndexAny(row.Text(1)+" ", "( ")]
@@ -75,6 +87,7 @@ func (r *Reader) describe(ctx context.Context, name stored.Name) (*stored.Table,
 		// Other character sets have characters that do not return from Unicode unchanged.
 		isPlain := strings.HasPrefix(charset, "utf8") || charset == "latin1" || charset == "ascii"
 		t.Columns = append(t.Columns, stored.Column{Name: row.Text(0), Type: typeOf(declared), Declared: declared,
+			IsInvisible: strings.Contains(row.Text(extra), "INVISIBLE"),
 			IsSearchable: (typeOf(declared).Kind == stored.Integer && declared != "year") ||
 				(strings.HasSuffix(declared, "char") && isPlain)})
 	}

@@ -39,8 +39,11 @@ func (r *Reader) connect(ctx context.Context) (err error) {
 		"SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED, READ ONLY")
 	if err != nil {
 		r.Close()
+		return err
 	}
-	return err
+	// The binlog has a generated key, so its copy has it too. Older servers lack this variable.
+	_ = r.conn.ExecAll(ctx, "SET SESSION show_gipk_in_create_table_and_information_schema = ON")
+	return nil
 }
 
 // Close implements [stored.Reader].

@@ -11,13 +11,22 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 )
 
-// List returns the users' tables. A partitioned table stands for its partitions.
-func (r *Reader) List(ctx context.Context) (all []tablesync.Name, err error) {
-	name := tablesync.Name{Product: tablesync.Postgres}
-	err = r.each(ctx, `SELECT nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-		WHERE relkind IN ('r', 'p') AND NOT relispartition AND relpersistence <> 't'
-			AND nspname NOT IN ('pg_catalog', 'information_schema') AND relname <> 'spatial_ref_sys' ORDER BY 1, 2`,
-		nil, []any{&name.Schema, &name.Table}, func() { all = append(all, name) })
+// List implements [stored.Database].
+func (r *Reader) List(ctx context.Context) (all stored.Listing, err error) {
+	t := stored.Entry{Name: tablesync.Name{Product: tablesync.Postgres}}
+	err = r.each(ctx, `SELECT nspname, relname, columns, relrowsecurity, CASE WHEN relkind = 'f' THEN 'foreign tables'
+				WHEN relkind = 'm' THEN 'materialized views' WHEN relname = 'spatial_ref_sys' THEN 'tables of PostGIS'
+				WHEN columns IS NULL THEN 'tables without columns' ELSE '' END
+		FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace, LATERAL (
+			SELECT array_agg(attname::text ORDER BY attnum) FROM pg_attribute
+			WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) a(columns)
+		WHERE relkind IN ('r', 'p', 'f', 'm') AND NOT relispartition AND relpersistence <> 't'
+			AND nspname NOT IN ('pg_catalog', 'information_schema') ORDER BY 1, 2`, nil,
+		[]any{&t.Schema, &t.Table, &t.Columns, &t.HasRowSecurity, &t.LeftOutAs},
+		func() { all.Tables = append(all.Tables, t) })
+	if err == nil {
+		err = r.conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_largeobject_metadata)").Scan(&all.HasLargeObjects)
+	}
 	return all, err
 }
 

@@ -52,6 +52,8 @@ type Column struct {
 	IsSearchable bool
 	// IsUnsent is set for a generated column that the system leaves out of its changes.
 	IsUnsent bool
+	// IsInvisible is set if SELECT * leaves it out, such as the key that MySQL can generate.
+	IsInvisible bool
 }
 
 // Name names a table. An empty schema is the connection's.
@@ -105,5 +107,21 @@ type Reader interface {
 // Database is a reader that can be a source.
 type Database interface {
 	Reader
-	List(ctx context.Context) ([]tablesync.Name, error)
+	List(ctx context.Context) (Listing, error)
+}
+
+// Listing has what readers of a source see, apart from views.
+type Listing struct {
+	// Tables has a partitioned table in the place of its partitions.
+	Tables          []Entry
+	HasLargeObjects bool
+}
+
+// Entry is a table of a source.
+type Entry struct {
+	tablesync.Name
+	Columns []string
+	// LeftOutAs is set for a table that gets no copy. It names its kind in the plural.
+	LeftOutAs      string
+	HasRowSecurity bool
 }
