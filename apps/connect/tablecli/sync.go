@@ -70,8 +70,8 @@ A PostgreSQL source retains WAL while the sync is stopped. When you are done, ru
 	f.BoolVar(&s.removes, "remove", false, "remove the sync's slot, publication and state; the copies stay")
 	f.BoolVar(&s.isNewSource, "new-source", false, "with --name: let another SOURCE than before replace the copies")
 	f.Var(when.Flag(&s.untilIdle, 0), "until-idle", "end once all tables are copied, and none has changed for this long")
-	f.StringVar(&s.types, "types", "", "between PostgreSQL servers, give the copies the `kind` of types source or wide; "+
-		"a new sync takes the source's")
+	f.StringVar(&s.types, "types", "",
+		"the `kind` of the copies' types between PostgreSQL servers: source (for a new sync, the default) or wide")
 	f.StringVar(&s.logLevel, "log-level", "error", "the least `level` of the log's lines: debug, info, warn or error")
 	return c
 }
