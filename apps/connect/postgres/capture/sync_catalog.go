@@ -179,6 +179,11 @@ func (d *database) queryCatalog(ctx context.Context, query string, args ...any) 
 	if err != nil {
 		return nil, fmt.Errorf("the tables cannot be listed: %w", err)
 	}
+	return parseCatalog(all)
+}
+
+// parseCatalog fills tables from their texts, and gives them their partitions.
+func parseCatalog(all []*catalogTable) ([]*catalogTable, error) {
 	byOID := map[uint32]*catalogTable{}
 	for _, t := range all {
 		if err := json.Unmarshal([]byte(t.text), t); err != nil {
