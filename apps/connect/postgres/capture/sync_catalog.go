@@ -283,12 +283,13 @@ func describeInherited(chosen []*catalogTable) string {
 		"so sync those too, and query their copies with UNION ALL")
 }
 
-// chooseSynced returns the tables that the lists allow. A partition counts as a table only if
-// table.include.list has it without the tables above it.
+// chooseSynced returns the tables that the lists allow, except those without columns. A partition
+// counts as a table only if table.include.list has it without the tables above it.
 func (o *options) chooseSynced(all []*catalogTable) (chosen []*catalogTable) {
 	var choose func(*catalogTable)
 	choose = func(t *catalogTable) {
-		if o.captures(t.Schema, t.Name) && !tablesync.IsOwn(t.Name) {
+		hasColumn := slices.ContainsFunc(t.Columns, func(c syncColumn) bool { return !c.IsDropped })
+		if hasColumn && o.captures(t.Schema, t.Name) && !tablesync.IsOwn(t.Name) {
 			chosen = append(chosen, t)
 		} else if o.Tables.Include != nil && !o.Tables.Exclude.Match(t.String()) {
 			for _, p := range t.partitions {

@@ -101,7 +101,8 @@ func testSyncSecrets(r *syncRig) {
 
 // testSyncDroppedTable is S7.
 func testSyncDroppedTable(r *syncRig) {
-	r.exec(plainTable, "CREATE TABLE u AS TABLE t; CREATE TABLE troupe_sync_state (n int)")
+	r.exec(plainTable, "CREATE TABLE u AS TABLE t; CREATE TABLE troupe_sync_state (n int); CREATE TABLE bare ()")
+	r.must(check(r.Context(), r.task()))
 	r.start("column.exclude.list=public.u.a")
 	r.awaitRows("t", "TABLE t")
 	r.awaitRows("u", "SELECT id, b FROM u")

@@ -20,8 +20,9 @@ import (
 type script struct {
 	*testing.T
 	generations
-	at  position
-	now time.Time
+	events *core.Events
+	at     position
+	now    time.Time
 	// lsn is the end of the log, and xid the latest transaction.
 	lsn pglogrepl.LSN
 	xid uint32
@@ -39,12 +40,13 @@ type script struct {
 // newScript has the published table t (id PRIMARY KEY, a), which no survey has seen yet.
 func newScript(t *testing.T) *script {
 	o := plainOptions(t, "table.sync.pause.ms=0")
-	synced, err := core.NewSync(&connect.SourceTask{}, core.NewEvents(o.Options, "postgresql"), tablesync.Postgres)
+	events := core.NewEvents(o.Options, "postgresql")
+	synced, err := core.NewSync(&connect.SourceTask{}, events, tablesync.Postgres)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &script{T: t, generations: newGenerations(o, synced), now: time.Unix(1, 0), lsn: 100, xid: 10,
-		filled: map[uint32]bool{}}
+	s := &script{T: t, generations: newGenerations(o, synced), events: events, now: time.Unix(1, 0),
+		lsn: 100, xid: 10, filled: map[uint32]bool{}}
 	s.t = s.create("t")
 	return s
 }
@@ -178,8 +180,8 @@ func (s *script) follow() {
 	s.finish()
 }
 
-// write commits a change to t, and returns the function that streams it. A row has its cells between
-// blanks, as [formatRow] prints them.
+// write commits a change to t, and returns the function that streams it. A row has its cells
+// between blanks, as [formatRow] prints them.
 func (s *script) write(kind byte, before, after string) (stream func()) {
 	s.xid++
 	s.lsn += 10

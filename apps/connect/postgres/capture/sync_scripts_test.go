@@ -223,6 +223,19 @@ func TestGenerationsWithinReadings(t *testing.T) {
 			s.survey()
 			s.expect("waiting: its reading was interrupted")
 		},
+		"a survey retries a bad row only after a migration": func(s *script) {
+			s.begin()
+			t := s.table().table
+			t.columns[1].Codec.Decode = func(string) (any, bool) { return errors.New("bad"), false }
+			s.events.Add(&t.Table, "r", nil, parseRow("1 x"), s.events.NewStruct(t.Source))
+			s.survey()
+			if !s.sync.IsHeld(s.table().SyncedTable) {
+				s.Errorf("the table is %s", s.state())
+			}
+			s.dropColumn(1)
+			s.survey()
+			s.expect("waiting")
+		},
 		"an unpublished table is not read": func(s *script) {
 			s.t.Member = 0
 			s.survey()

@@ -41,7 +41,7 @@ func (s *syncer) survey(ctx context.Context) error {
 // examine adds the results of its queries to a review.
 func (d *database) examine(ctx context.Context, r *review) (err error) {
 	r.table, r.shape, err = d.describeSynced(ctx, r.entry, r.protected)
-	if _, isRefusal := errors.AsType[tablesync.Refusal](err); isRefusal {
+	if _, isRefusal := errors.AsType[tablesync.Refusal](err); isRefusal || isUntranslatable(err) {
 		r.refusal = err.Error()
 		return nil
 	}

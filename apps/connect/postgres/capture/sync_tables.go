@@ -84,7 +84,8 @@ func (g *generations) noteCatalog(all []*catalogTable, guards map[uint32]guard, 
 			g.sync.Stop(f.SyncedTable, "it would share a topic with "+rivals[0].String()+": leave one of them out")
 		case suspect != "":
 			g.sync.Stop(f.SyncedTable, suspect)
-		case !t.equals(f.entry) || (f.Phase == tablestatus.Stopped && !now.Before(f.retryAt)):
+		case !t.equals(f.entry),
+			f.Phase == tablestatus.Stopped && !now.Before(f.retryAt) && !g.sync.IsHeld(f.SyncedTable):
 			reviews = append(reviews, f.newReview(t, guards[t.OID].Protected))
 		}
 	}

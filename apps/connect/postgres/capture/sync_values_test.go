@@ -59,6 +59,10 @@ func testSyncUntranslatable(r *syncRig) {
 	r.exec("DELETE FROM t WHERE id = 4; UPDATE t SET b = 'ä'")
 	r.start()
 	r.awaitEqual()
+	r.exec("DO $$ BEGIN EXECUTE format('CREATE TYPE e AS ENUM (%L)', "+bad+"); END $$; ALTER TABLE v ADD c e",
+		"INSERT INTO u VALUES (5)")
+	r.contains(r.awaitPhase("v", tablestatus.Stopped), "has no equivalent")
+	r.awaitRows("u", "TABLE u")
 	r.expectReadings("u", 1)
 }
 
