@@ -17,9 +17,11 @@ func TestSyncCommandSurroundings(t *testing.T) {
 	t.Parallel()
 	server, mysql := servers.StartPostgres(t), servers.StartMySQL(t, "--sql-generate-invisible-primary-key=ON")
 	for name, test := range map[string]func(*syncUser){"omissions": testOmissionsAreNamed,
-		"pooler":     testSyncThroughAPooler,
-		"from_mysql": func(u *syncUser) { testMySQLValuesAndNames(u, mysql) },
-		"into_mysql": func(u *syncUser) { testMySQLAddsAKey(u, mysql) }} {
+		"pooler": testSyncThroughAPooler,
+		"mysql": func(u *syncUser) { // in this order, since the second hides generated keys
+			testMySQLAddsAKey(u, mysql)
+			testMySQLValuesAndNames(newSyncUser(u.T, server, "from_mysql"), mysql)
+		}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(newSyncUser(t, server, name))
@@ -49,6 +51,12 @@ func testOmissionsAreNamed(u *syncUser) {
 	// The target's publication must not keep a copy without a key from being replaced.
 	u.inSource("UPDATE log SET n = 2")
 	u.awaitSame("TABLE log")
+
+	u.inSource("ALTER TABLE orders ADD pinned boolean DEFAULT true")
+	wait.Equal(u.T, patience, "", func() string { return lacks(p.output(), "pinned may be a copy of") })
+	p.Kill()
+	u.start(flag, "--allow-columns=pinned")
+	u.awaitSame("SELECT pinned FROM orders")
 }
 
 func testSyncThroughAPooler(u *syncUser) {
@@ -80,7 +88,8 @@ func testMySQLValuesAndNames(u *syncUser, server *servers.MySQL) {
 	wait.Equal(u.T, patience, `\x00|\x \x61|\xc3a45c62 \x62|\x780079`, func() string {
 		return strings.ReplaceAll(u.inTarget("SELECT id, plan FROM jobs ORDER BY id"), "\n", " ")
 	})
-	wait.Equal(u.T, patience, "", func() string { return lacks(p.output(), "plan is stored as bytea") })
+	wait.Equal(u.T, patience, "", func() string { return lacks(p.output(), "since text cannot hold a value: id, plan") })
+	source.Run("SET GLOBAL show_gipk_in_create_table_and_information_schema = OFF")
 	u.diff(0, `not compared: working tables .*\(shop._jobs_old\).*3 equal`, flags...)
 	u.inTarget("ALTER TABLE visits DROP my_row_id")
 	u.diff(0, "invisible columns that are not copied: my_row_id", flags...)
@@ -95,6 +104,11 @@ func testMySQLAddsAKey(u *syncUser, server *servers.MySQL) {
 	}
 	u.inSource("CREATE TABLE visits AS SELECT '/' AS page; CREATE TABLE wide (id int PRIMARY KEY, " +
 		strings.Join(texts, ", ") + "); INSERT INTO wide VALUES (1)")
+	target.Run("CREATE USER reporter", "GRANT ALL ON reports.* TO reporter")
+	u.target = strings.Replace(u.target, "root", "reporter", 1)
+	u.syncUntilIdle(1, "public.wide is stopped: it has too many long columns.*GRANT SESSION_VARIABLES_ADMIN")
+	target.Run("GRANT SESSION_VARIABLES_ADMIN ON *.* TO reporter")
+	u.expect(0, "", "table", "reread", "wide")
 	u.start()
 	u.diff(0, "3 equal")
 	u.inSource("ALTER TABLE visits ADD id serial PRIMARY KEY; ALTER TABLE wide ADD more text DEFAULT 'y'")

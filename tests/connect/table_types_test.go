@@ -3,11 +3,13 @@
 package connect
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/servers"
 	"github.com/troupe-broker/troupe/tests/wait"
 )
@@ -15,14 +17,19 @@ import (
 // TestSyncCommandTypes checks that a copy between PostgreSQL servers answers as its source does.
 func TestSyncCommandTypes(t *testing.T) {
 	t.Parallel()
-	server := servers.StartPostgres(t)
+	server, newest := servers.StartPostgres(t), servers.StartPostgres18(t)
 	for name, test := range map[string]func(*syncUser){"kept": testTypesAreKept, "migrated": testTypesFollowMigrations,
-		"lacking": testLackingTypesAreNamed, "prepared": testPreparedTablesKeepTypes, "wide": testTypesAfterRelease} {
+		"lacking": testLackingTypesAreNamed, "prepared": testPreparedTablesKeepTypes, "wide": testTypesAfterRelease,
+		"masked": testMaskedColumnsAreWide} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(newSyncUser(t, server, name))
 		})
 	}
+	t.Run("kept in 18", func(t *testing.T) {
+		t.Parallel()
+		testTypesAreKept(newSyncUser(t, newest, "kept"))
+	})
 }
 
 func typesOf(table string) string {
@@ -122,9 +129,9 @@ func testLackingTypesAreNamed(u *syncUser) {
 	u.inTarget(`CREATE ROLE reporter LOGIN; GRANT CREATE ON SCHEMA public TO reporter;
 		CREATE TYPE size AS ENUM ('l', 's'); CREATE DOMAIN code AS int; CREATE DOMAIN amount AS int CHECK (VALUE > 0)`)
 	u.target = strings.Replace(u.target, "//postgres", "//reporter", 1)
-	u.syncUntilIdle(0, `public.things is following: mail is stored as text, so queries compare and sort it .*citext.*`+
-		`permission denied.*size is stored as text.*another definition.*code is stored as character\(3\).*`+
-		`first is stored as text.*row of a table.*fits no other type: amount`)
+	u.syncUntilIdle(0, `public.things is following: stored as character\(3\), so queries compare and sort .*: code; `+
+		`stored as text, since a value fits no other type: amount; stored as text, so .*citext: permission denied.*: mail; `+
+		`.*row of a table\): first; .*another definition\): size`)
 	u.diff(0, "2 equal")
 }
 
@@ -161,6 +168,7 @@ func testTypesAfterRelease(u *syncUser) {
 	u.inSource("ALTER TABLE orders ADD serial serial; CREATE TABLE later (code char(3))")
 	p := u.start()
 	u.awaitSame("SELECT serial FROM orders", "TABLE later")
+	wait.Equal(u.T, patience, "", func() string { return lacks(p.output(), "gives the source's types): code") })
 	if got := u.inTarget(wide); got != "text text" {
 		u.Errorf("the copies have the types %s", got)
 	}
@@ -169,6 +177,23 @@ func testTypesAfterRelease(u *syncUser) {
 	u.awaitSame(typesOf("orders"), typesOf("later"))
 	p.Kill()
 	u.inSource("ALTER TABLE orders ALTER code TYPE char(4)")
-	u.start()
+	p = u.start()
 	u.awaitSame(typesOf("orders"))
+	p.Kill()
+	u.expect(2, "write source or wide", u.sync("--types", "narrow")...)
+	u.start("--types", "wide")
+	wait.Equal(u.T, patience, "text text", func() string { return u.inTarget(wide) })
+}
+
+// testMaskedColumnsAreWide has a mask that is longer than its column, and is no label.
+func testMaskedColumnsAreWide(u *syncUser) {
+	u.inSource("CREATE TYPE size AS ENUM ('s'); ALTER TABLE orders ADD size size DEFAULT 's', ADD pin char(2) DEFAULT 'x'")
+	u.env = []string{"TROUPE_SOURCE_PASSWORD=" + syncPassword, "TROUPE_TARGET_PASSWORD=" + syncPassword}
+	file := strings.Replace(u.expect(0, "", u.sync("--print", "--json")...), `"slot.name"`,
+		`"column.mask.with.3.chars": "public.orders.(size|pin)", "slot.name"`, 1)
+	must(u.T, os.WriteFile(filepath.Join(u.dir, "sync.json"), []byte(file), 0o600))
+	u.expect(0, "", "connect", "run", "sync.json", "--until-idle", "3s", "-b", broker.Serve(u.T, nil))
+	if got := u.inTarget("SELECT size, pin, pg_typeof(size), pg_typeof(pin) FROM orders"); got != "***|***|text|text" {
+		u.Errorf("the copy has %s", got)
+	}
 }

@@ -74,20 +74,24 @@ func (c *syncCopy) chooseTypes(ctx context.Context, shape *tablesync.Shape) erro
 		column := &shape.Columns[i]
 		column.Stored = ""
 		column.Remark = ""
+		var lack string
+		var err error
 		switch {
 		case column.AsText && c.fallsBackToBytes(column, shape):
 			column.Stored = s.sql.ColumnType(&tablesync.Column{Schema: &connect.Schema{Type: connect.TypeBytes}}, shape)
-			column.Remark = "is stored as " + column.Stored + " in UTF-8, since text cannot hold one of its values"
-		case !column.AsText && column.Declared != nil && c.stored.KeepsTypes && c.mayKeepTypes():
-			sql, lack, err := s.sql.(TypeProvider).ProvideType(ctx, column)
-			if err != nil {
-				return err
-			}
-			column.Stored = sql
-			if lack != "" {
-				column.Remark = "is stored as " + s.columnType(column, shape) +
-					", so queries compare and sort it by that type's rules: " + lack
-			}
+			column.Remark = "stored as " + column.Stored + " in UTF-8, since text cannot hold a value"
+		case column.AsText, column.Declared == nil, !c.mayKeepTypes():
+		case c.stored.KeepsTypes:
+			column.Stored, lack, err = s.sql.(TypeProvider).ProvideType(ctx, column)
+		case strings.HasPrefix(s.columnType(column, shape), "text") && !column.Declared.IsPlainText():
+			lack = "--types source or " + TypesSetting + "=source gives the source's types"
+		}
+		if err != nil {
+			return err
+		}
+		if lack != "" {
+			column.Remark = fmt.Sprintf("stored as %s, so queries compare and sort by that type's rules (%s)",
+				s.columnType(column, shape), lack)
 		}
 		column.Declared = nil
 	}

@@ -54,6 +54,13 @@ func (t *Tables) tableExpression(given string) string {
 	return cmp.Or(literal(t.schema), "[^.]*") + `\.` + expression
 }
 
+// ColumnList returns the list of a capture for the values of a flag that names columns.
+func ColumnList(flag string, lists []string) (string, error) {
+	t := &Tables{lists: map[string]string{}}
+	_, err := t.compile(flag, flag, lists, columnExpression)
+	return t.lists[flag], err
+}
+
 // columnExpression keeps a star within its part, so that secret* leaves the table secrets alone.
 func columnExpression(given string) string {
 	return `(?:.*\.)?` + strings.ReplaceAll(literal(given), `\*`, "[^.]*")

@@ -13,7 +13,6 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/cli"
 	"github.com/troupe-broker/troupe/apps/connect/convert"
-	"github.com/troupe-broker/troupe/apps/connect/dbsink"
 	"github.com/troupe-broker/troupe/apps/connect/plan"
 	"github.com/troupe-broker/troupe/apps/connect/state"
 	"github.com/troupe-broker/troupe/apps/connect/tableaddress"
@@ -30,6 +29,7 @@ type syncCommand struct {
 	isNewSource     bool
 	untilIdle       time.Duration
 	logLevel, types string
+	allowedColumns  []string
 
 	pipeline *pipeline
 	out      *printer
@@ -70,6 +70,8 @@ A PostgreSQL source retains WAL while the sync is stopped. When you are done, ru
 	f.BoolVar(&s.removes, "remove", false, "remove the sync's slot, publication and state; the copies stay")
 	f.BoolVar(&s.isNewSource, "new-source", false, "with --name: let another SOURCE than before replace the copies")
 	f.Var(when.Flag(&s.untilIdle, 0), "until-idle", "end once all tables are copied, and none has changed for this long")
+	f.StringArrayVar(&s.allowedColumns, "allow-columns", nil,
+		"copy these new `columns` of PostgreSQL, although they resemble excluded ones")
 	f.StringVar(&s.types, "types", "",
 		"the `kind` of the copies' types between PostgreSQL servers: source (for a new sync, the default) or wide")
 	f.StringVar(&s.logLevel, "log-level", "error", "the least `level` of the log's lines: debug, info, warn or error")
@@ -82,21 +84,16 @@ func (s *syncCommand) run(c *cobra.Command, args []string) error {
 		return usagef("--until-idle %v: write a duration above 0, such as 5s", s.untilIdle)
 	case s.prints && s.removes, (s.prints || s.removes) && s.untilIdle > 0:
 		return usagef("choose one of --print, --remove and --until-idle")
-	case s.types != "" && s.types != dbsink.SourceTypes && s.types != dbsink.WideTypes:
-		return usagef("--types %s: write source or wide", s.types)
 	}
 	pair, err := s.addresses.Parse(args[0], args[1])
 	if err == nil {
 		s.pipeline, err = newPipeline(pair, s.name)
 	}
+	if err == nil {
+		err = cmp.Or(s.pipeline.setTypes(s.types), s.pipeline.allowColumns(s.allowedColumns))
+	}
 	if err != nil {
 		return cli.Usage(err)
-	}
-	if s.types != "" {
-		if pair.Source.Kind != tableaddress.Postgres || pair.Target.Kind != tableaddress.Postgres {
-			return usagef("--types is for a sync between PostgreSQL servers")
-		}
-		s.pipeline.sink.Values[dbsink.TypesSetting] = s.types
 	}
 	if s.prints {
 		return s.pipeline.print(c.OutOrStdout(), s.isJSON)

@@ -48,3 +48,11 @@ type Collation struct {
 	// IsLoose is set if it takes different texts for equal.
 	IsLoose bool `json:"loose,omitempty"`
 }
+
+// IsPlainText reports whether the type compares and sorts as text does.
+func (t *Declared) IsPlainText() bool {
+	if t.Collation == nil && t.Kind == Domain && len(t.Parts) == 1 {
+		return t.Parts[0].IsPlainText()
+	}
+	return t.Collation == nil && t.Kind == Given && (t.Name == "text" || t.Name == "varchar")
+}

@@ -77,7 +77,7 @@ type Column struct {
 	Declared *Declared `json:"declared,omitempty"`
 	// Stored is set by a target that gives the column another type than Schema and Type imply.
 	Stored string `json:"stored,omitempty"`
-	// Remark is set by a target whose column answers queries differently. It follows the name.
+	// Remark is set by a target whose column answers queries differently, for the status.
 	Remark string `json:"remark,omitempty"`
 }
 

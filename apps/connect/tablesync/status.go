@@ -2,6 +2,8 @@ package tablesync
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -97,16 +99,16 @@ func (f *follower) phase() (tablestatus.Phase, string) {
 
 // describeColumns names the columns whose types answer queries differently than the source's.
 func describeColumns(shape *Shape) string {
-	var texts, remarks []string
+	names := map[string][]string{}
 	for _, c := range shape.Columns {
-		if c.Remark != "" {
-			remarks = append(remarks, c.Name+" "+c.Remark)
-		} else if c.AsText {
-			texts = append(texts, c.Name)
+		if c.Remark != "" || c.AsText {
+			remark := cmp.Or(c.Remark, "stored as text, since a value fits no other type")
+			names[remark] = append(names[remark], c.Name)
 		}
 	}
-	if texts != nil {
-		remarks = append(remarks, "stored as text, since a value fits no other type: "+strings.Join(texts, ", "))
+	var remarks []string
+	for _, remark := range slices.Sorted(maps.Keys(names)) {
+		remarks = append(remarks, remark+": "+strings.Join(names[remark], ", "))
 	}
 	return strings.Join(remarks, "; ")
 }

@@ -126,6 +126,16 @@ func testNames(f *fixture) {
 		f.source.Table = name
 		wantError[tablesync.Refusal](f, d.reopen(), "rename the table")
 	}
+
+	// Two tables get one name in S3 Tables. The second finds the state of the first, and so stops.
+	f.options.Warehouse = "arn:aws:s3tables:us-east-1:1:bucket/lake"
+	f.source.Table = "Line-Items"
+	f.start().run(firstGeneration, put(1, "c"), commit)
+	f.source.Table = "line_items"
+	f.wantResult("list(v)", "[c]")
+	if f.start().state.Topic == "" {
+		f.Error("the second table has a copy of its own")
+	}
 }
 
 func testOtherEvents(f *fixture) {

@@ -42,7 +42,7 @@ func (c copies) ProvideType(ctx context.Context, column *tablesync.Column) (sql,
 		if !isLack {
 			return sql, reason, err
 		}
-		reason = fmt.Sprintf("the target cannot have the source's %s (%s)", describeDeclared(column.Declared), missing)
+		reason = fmt.Sprintf("the target cannot have the source's %s: %s", describeDeclared(column.Declared), missing)
 		switch {
 		case t.Collation != nil:
 			t.Collation = nil

@@ -1,0 +1,35 @@
+package tablecli
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/troupe-broker/troupe/apps/connect/dbsink"
+	"github.com/troupe-broker/troupe/apps/connect/tableaddress"
+)
+
+// setTypes passes the value of --types to the sink.
+func (p *pipeline) setTypes(kind string) error {
+	switch {
+	case kind == "":
+		return nil
+	case kind != dbsink.SourceTypes && kind != dbsink.WideTypes:
+		return fmt.Errorf("--types %s: write source or wide", kind)
+	case p.Source.Kind != tableaddress.Postgres || p.Target.Kind != tableaddress.Postgres:
+		return errors.New("--types is for a sync between PostgreSQL servers")
+	}
+	p.sink.Values[dbsink.TypesSetting] = kind
+	return nil
+}
+
+// allowColumns passes the values of --allow-columns to the source.
+func (p *pipeline) allowColumns(lists []string) (err error) {
+	switch {
+	case lists == nil:
+		return nil
+	case p.Source.Kind != tableaddress.Postgres:
+		return errors.New("--allow-columns is for a PostgreSQL source")
+	}
+	p.capture.Values["table.sync.allowed.columns"], err = tableaddress.ColumnList("--allow-columns", lists)
+	return err
+}
