@@ -31,12 +31,12 @@ func TestSyncCommandSurroundings(t *testing.T) {
 
 func testOmissionsAreNamed(u *syncUser) {
 	u.inSource(`SELECT lo_create(0); ALTER TABLE orders ADD pin int DEFAULT 7, ENABLE ROW LEVEL SECURITY;
-		CREATE MATERIALIZED VIEW totals AS SELECT 1; CREATE TABLE log AS SELECT 1 AS n`)
+		CREATE MATERIALIZED VIEW totals AS SELECT 1; CREATE TABLE log AS SELECT 1 AS n; CREATE TABLE blank ()`)
 	sql(u.T, u.server, "DROP DATABASE "+u.name+"_copy; CREATE DATABASE "+u.name+
 		"_copy TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'sv'")
 	u.inTarget("CREATE PUBLICATION everything FOR ALL TABLES")
 	const named = `excluded columns \(public.orders.pin\).*large objects.*materialized views \(public.totals\).*` +
-		`row-level security \(public.orders\)`
+		`row-level security \(public.orders\).*tables without columns \(public.blank\)`
 	const flag = "--exclude-columns=orders.pin"
 	u.expect(1, `"orders.pim" matches no column`, u.sync("--exclude-columns=orders.pim")...)
 	p := u.start(flag)
@@ -51,6 +51,8 @@ func testOmissionsAreNamed(u *syncUser) {
 	// The target's publication must not keep a copy without a key from being replaced.
 	u.inSource("UPDATE log SET n = 2")
 	u.awaitSame("TABLE log")
+	u.inSource("INSERT INTO blank DEFAULT VALUES; DELETE FROM blank; ALTER TABLE blank ADD n int; INSERT INTO blank VALUES (1)")
+	u.awaitSame("TABLE blank")
 
 	u.inSource("ALTER TABLE orders ADD pinned boolean DEFAULT true")
 	wait.Equal(u.T, patience, "", func() string { return lacks(p.output(), "pinned may be a copy of") })
