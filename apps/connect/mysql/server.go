@@ -53,6 +53,8 @@ type Server struct {
 	// Timeout bounds a login. A server that is silent for so long must accept another login, or
 	// counts as dead. Zero is 30 seconds.
 	Timeout time.Duration
+	// KeepsTimeouts leaves the server's time limits in force, for sessions that run a user's query.
+	KeepsTimeouts bool
 
 	// properties are the driver's, by their names in lower case.
 	properties map[string]Value
@@ -137,9 +139,11 @@ func (s *Server) startSession(ctx context.Context, c *Conn, mustBeWritable bool)
 			return err
 		}
 	}
-	// A proxy may refuse it. The user's statements follow, so they can set the timeouts.
-	if _, err := c.Exec(ctx, resetTimeoutsSQL(parseVersion(c.client.GetServerVersion()))); c.IsClosed() {
-		return err
+	if !s.KeepsTimeouts {
+		// A proxy may refuse it. The user's statements follow, so they can set the timeouts.
+		if _, err := c.Exec(ctx, resetTimeoutsSQL(parseVersion(c.client.GetServerVersion()))); c.IsClosed() {
+			return err
+		}
 	}
 	for _, statement := range s.Statements {
 		if _, err := c.Exec(ctx, statement.Text); connect.IsUnavailable(err) {

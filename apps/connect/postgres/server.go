@@ -37,6 +37,8 @@ type Server struct {
 	Directories         connect.Directories
 	// Parameters are further ones of the session, such as application_name or search_path.
 	Parameters map[string]string
+	// KeepsTimeouts leaves the server's time limits in force, for sessions that run a user's query.
+	KeepsTimeouts bool
 }
 
 // Config returns what pgx connects with. Its errors are of [connect.Invalid].

@@ -49,27 +49,33 @@ func (s *Server) configureSession(c *pgconn.Config) {
 				return err
 			}
 		}
-		sql := sessionSQL(conn.ParameterStatus("server_version"), c.RuntimeParams["options"], later)
+		sql := setParametersSQL(later)
+		if !s.KeepsTimeouts {
+			sql = resetTimeoutsSQL(conn.ParameterStatus("server_version"), c.RuntimeParams["options"]) + sql
+		}
 		return conn.Exec(ctx, sql).Close()
 	}
 }
 
-// sessionSQL resets the timeouts that the URL's options do not set, and sets some parameters.
-func sessionSQL(version, options string, parameters map[string]string) string {
+// resetTimeoutsSQL lifts the timeouts that the URL's options do not set.
+func resetTimeoutsSQL(version, options string) (resets string) {
 	var major int
 	_, _ = fmt.Sscanf(version, "%d", &major) // an unknown version counts as the oldest
 	options = strings.ReplaceAll(strings.ToLower(options), "-", "_")
-	var resets string
 	for _, name := range slices.Sorted(maps.Keys(timeouts)) {
 		if major >= timeouts[name] && !strings.Contains(options, name+"=") {
 			resets += "SET " + name + " = 0; "
 		}
 	}
+	return resets
+}
+
+func setParametersSQL(parameters map[string]string) string {
 	var calls []string
 	for _, name := range slices.Sorted(maps.Keys(parameters)) {
 		calls = append(calls, "pg_catalog.set_config("+Literal(name)+", "+Literal(parameters[name])+", false)")
 	}
-	return resets + "SELECT " + strings.Join(calls, ", ")
+	return "SELECT " + strings.Join(calls, ", ")
 }
 
 // Literal returns a text for a statement, whatever standard_conforming_strings is.

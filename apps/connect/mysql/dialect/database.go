@@ -55,6 +55,7 @@ func dial(ctx context.Context, t *connect.Task) (polling.Database, error) {
 	if err != nil {
 		return nil, err
 	}
+	server.KeepsTimeouts = true
 	conn, err := server.Connect(ctx)
 	if err != nil {
 		return nil, err

@@ -27,13 +27,14 @@ func TestPolling(t *testing.T) {
 	} {
 		t.Run(product, func(t *testing.T) {
 			t.Parallel()
-			server := start(t)
+			server := start(t, "--loose-max-execution-time=777000", "--loose-max-statement-time=777")
 			for name, test := range map[string]func(*fixture){
 				"types": testTypes, "modes": testModes, "ties": testCrashesWithinTies, "java": testJavaOffsets,
 				"zones": testTimeZoneAppliesToBothBounds, "seconds": testCurrentSecondWaits,
 				"zeros": testZeroTimestamps, "daylight": testEndOfDaylightSaving,
 				"names": testNames, "catalogs": testCatalogs, "refusals": testRefusals, "worker": testWorker,
 				"conformance": testConformance, "wide": testWideRowsAreSorted, "streams": testRowsAreStreamed,
+				"timeouts": testServersTimeoutsStay,
 			} {
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()
@@ -247,6 +248,14 @@ func testZeroTimestamps(f *fixture) {
 		clear(f.Offsets)
 		f.WantIDs("1", confluent, byBoth, timeColumn, "db.timezone=-05:00")
 	}
+}
+
+func testServersTimeoutsStay(f *fixture) {
+	seconds := "@@max_execution_time / 1000"
+	if f.isMariaDB {
+		seconds = "@@max_statement_time"
+	}
+	f.WantIDs("777", confluent, "mode=bulk", "query=SELECT CAST("+seconds+" AS SIGNED) id")
 }
 
 func testNames(f *fixture) {

@@ -30,6 +30,7 @@ func dial(ctx context.Context, t *connect.Task) (polling.Database, error) {
 	if err != nil {
 		return nil, err
 	}
+	server.KeepsTimeouts = true
 	conn, err := server.Connect(ctx)
 	if err != nil {
 		return nil, err

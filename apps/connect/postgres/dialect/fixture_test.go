@@ -16,11 +16,11 @@ const own, confluent, aiven = "JdbcSource", "io.confluent.connect.jdbc.JdbcSourc
 
 // TestPolling runs all tests on one server, each in a schema of its own.
 func TestPolling(t *testing.T) {
-	server := servers.StartPostgres(t)
+	server := servers.StartPostgres(t, "statement_timeout=777s")
 	for name, test := range map[string]func(*fixture){
 		"types": testTypes, "modes": testModes, "ties": testCrashesWithinTies, "changed": testChangedTies, "java": testJavaOffsets,
 		"zones": testTimeZones, "start": testStartAndDelay, "names": testNames, "refusals": testRefusals, "worker": testWorker,
-		"conformance": testConformance, "filters": testFilters,
+		"conformance": testConformance, "filters": testFilters, "timeouts": testServersTimeoutsStay,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

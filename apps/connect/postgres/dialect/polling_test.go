@@ -176,6 +176,10 @@ func testFilters(f *fixture) {
 	}
 }
 
+func testServersTimeoutsStay(f *fixture) {
+	f.WantIDs("777000", own, "mode=bulk", "query=SELECT setting::int id FROM pg_settings WHERE name = 'statement_timeout'")
+}
+
 func testRefusals(f *fixture) {
 	f.exec("CREATE TABLE t (id int, name text, at timestamp); CREATE SCHEMA refusals2; CREATE TABLE refusals2.t ()")
 	for want, settings := range map[string][]string{
