@@ -77,8 +77,8 @@ func (s *session) findSlot(ctx context.Context, name syncName) (exists, isActive
 	if !s.isPostgres {
 		return false, false, nil
 	}
-	n, err := s.number(ctx, "SELECT count(*) + count(active_pid) FROM pg_replication_slots WHERE slot_name = '"+
-		name.slot()+"'")
+	n, err := s.number(ctx, "SELECT pg_catalog.count(*) + pg_catalog.count(active_pid) "+
+		"FROM pg_replication_slots WHERE slot_name = '"+name.slot()+"'")
 	return n > 0, n > 1, err
 }
 

@@ -51,8 +51,8 @@ type database struct {
 // session returns the server with the parameters of all sessions.
 func (o *options) session(application string) *postgres.Server {
 	server := o.server
-	server.Parameters = map[string]string{"application_name": application, "statement_timeout": "0", "lock_timeout": "0",
-		"idle_in_transaction_session_timeout": "0", "row_security": "off", "jit": "off"}
+	server.Parameters = map[string]string{"application_name": application, "lock_timeout": "0", "row_security": "off",
+		"jit": "off"}
 	return &server
 }
 

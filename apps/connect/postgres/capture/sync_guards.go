@@ -27,7 +27,7 @@ func (g guard) describeSuspect() string {
 	for i, name := range g.Columns {
 		if e, has := g.Suspects[i+1]; has {
 			return fmt.Sprintf("%s.%s may be a copy of %s, which is excluded or masked: "+
-				"exclude or mask it too, or put it in %s", g.Table, name, e, allowedSetting)
+				"exclude or mask it too, or put it in %s, or --allow-columns", g.Table, name, e, allowedSetting)
 		}
 	}
 	return ""

@@ -115,7 +115,7 @@ func (d *database) describeSynced(ctx context.Context, entry *catalogTable, prot
 }
 
 func (t *table) checkSyncedFields() error {
-	const remedy = ": put it in column.exclude.list"
+	const remedy = ": put it in column.exclude.list, or --exclude-columns"
 	for _, finding := range t.Findings {
 		if finding.Detail == core.NotMasked {
 			return errors.New(finding.Subject + " is no text column, so it cannot be masked" + remedy)
