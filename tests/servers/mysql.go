@@ -39,8 +39,18 @@ type MySQL struct {
 // has GTIDs. TEST_MYSQL_VERSION selects another version that .ci/mysql-tools has installed.
 func StartMySQL(t *testing.T, flags ...string) *MySQL {
 	t.Helper()
-	home := installed(t, "troupe-peers/mysql-"+cmp.Or(os.Getenv("TEST_MYSQL_VERSION"), "9.6"))
-	m := &MySQL{t: t, home: home, program: "bin/mysqld"}
+	return startMySQLVersion(t, cmp.Or(os.Getenv("TEST_MYSQL_VERSION"), "9.6"), flags)
+}
+
+// StartMySQL84 starts that version, whose binlog lacks cascades and GTIDs.
+func StartMySQL84(t *testing.T, flags ...string) *MySQL {
+	t.Helper()
+	return startMySQLVersion(t, "8.4", flags)
+}
+
+func startMySQLVersion(t *testing.T, version string, flags []string) *MySQL {
+	t.Helper()
+	m := &MySQL{t: t, home: installed(t, "troupe-peers/mysql-"+version), program: "bin/mysqld"}
 	m.create(append([]string{"--mysqlx=OFF", "--innodb-redo-log-capacity=32M", "--innodb-log-writer-threads=OFF",
 		"--character-set-server=utf8mb4", "--collation-server=utf8mb4_unicode_ci"}, flags...))
 	return m

@@ -36,12 +36,24 @@ func StartPostgres(t *testing.T, settings ...string) *Postgres {
 	return startPostgres(t, filepath.Dir(found[len(found)-1]), settings)
 }
 
-// StartPostgres18 starts that version. It is outside the cache, which the user nobody cannot reach.
+// StartPostgres13 starts that version.
+func StartPostgres13(t *testing.T, settings ...string) *Postgres {
+	t.Helper()
+	return startPostgresVersion(t, "13", settings)
+}
+
+// StartPostgres18 starts that version.
 func StartPostgres18(t *testing.T, settings ...string) *Postgres {
 	t.Helper()
-	const home = "/var/tmp/troupe-postgres-18"
+	return startPostgresVersion(t, "18", settings)
+}
+
+// startPostgresVersion finds the server outside the cache, which the user nobody cannot reach.
+func startPostgresVersion(t *testing.T, version string, settings []string) *Postgres {
+	t.Helper()
+	home := "/var/tmp/troupe-postgres-" + version
 	_, err := os.Stat(home + "/.complete")
-	broker.Need(t, err != nil, "run .ci/install, which installs PostgreSQL 18")
+	broker.Need(t, err != nil, "run .ci/install, which installs PostgreSQL "+version)
 	return startPostgres(t, home+"/bin", settings)
 }
 

@@ -26,7 +26,7 @@ type table struct {
 
 // listTables returns the tables of a source, without partitions and gh-ost's working tables.
 func listTables(t *testing.T, d *database) (all []table) {
-	where := "table_schema = database() AND left(table_name, 1) <> '_'"
+	where := "table_schema = database() AND left(table_name, 1) <> '_' AND extra NOT LIKE '%INVISIBLE%'"
 	if d.isPostgres() {
 		where = "table_schema = 'public' AND table_name NOT IN (SELECT relname FROM pg_class WHERE relispartition)"
 	}
@@ -52,6 +52,9 @@ var (
 func normal(kind, text string) string {
 	if text == null {
 		return text
+	}
+	if kind == "character" { // SQL ignores the padding of char(n)
+		return strings.TrimRight(text, " ")
 	}
 	switch kind, _, _ = strings.Cut(kind, " "); kind {
 	case "boolean", "tinyint", "smallint", "int", "integer", "bigint", "numeric", "decimal":
@@ -88,9 +91,11 @@ func readRows(d *database, of table, isExact bool) ([]string, error) {
 		return nil, err
 	}
 	lines := make([]string, len(r.rows))
+	// The key that a MySQL source has generated is an ordinary column in a copy.
+	width := len(slices.DeleteFunc(slices.Clone(r.columns), func(name string) bool { return name == "my_row_id" }))
 	for _, c := range of.columns {
 		at := slices.Index(r.columns, c.name)
-		if isExact && (at < 0 || len(r.columns) != len(of.columns)) {
+		if isExact && (at < 0 || width != len(of.columns)) {
 			return nil, fmt.Errorf("it has the columns %q instead of %v", r.columns, of.columns)
 		}
 		for i, row := range r.rows {

@@ -7,6 +7,7 @@ package sync
 import (
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -60,6 +61,11 @@ func (d *database) run(t *testing.T, statements string) (rows string) {
 	return rows
 }
 
+func (d *database) execute(sql string) error {
+	_, err := d.query(sql)
+	return err
+}
+
 func (r result) String() string {
 	var lines []string
 	for _, row := range r.rows {
@@ -80,7 +86,7 @@ func startServer(t *testing.T, product string) server {
 	switch product {
 	case "postgres":
 		p := servers.StartPostgres(t, "max_replication_slots=100", "max_wal_senders=40", "timezone=UTC")
-		create = func(t *testing.T, d *database) { createPostgres(t, p, d) }
+		create = func(t *testing.T, d *database) { createPostgres(t, p, d, "") }
 	case "iceberg":
 		reader := servers.StartIceberg(t, nil)
 		create = func(t *testing.T, d *database) { createLake(t, reader, d) }
@@ -92,6 +98,10 @@ func startServer(t *testing.T, product string) server {
 		m := start(t)
 		create = func(t *testing.T, d *database) { createMySQL(t, m, d) }
 	}
+	return newServer(product, create)
+}
+
+func newServer(product string, create func(*testing.T, *database)) server {
 	return func(t *testing.T) *database {
 		d := &database{product: product, name: fmt.Sprint("db", 1000+databaseCount.Add(1)), from: quote}
 		create(t, d)
@@ -100,8 +110,12 @@ func startServer(t *testing.T, product string) server {
 	}
 }
 
-func createPostgres(t *testing.T, p *servers.Postgres, d *database) {
-	conn := p.CreateDatabase(t, d.name).PgConn()
+// createPostgres takes the options of CREATE DATABASE.
+func createPostgres(t *testing.T, p *servers.Postgres, d *database, options string) {
+	admin := p.Connect(t, "postgres")
+	_, err := admin.Exec(t.Context(), "CREATE DATABASE "+d.name+" "+options)
+	must(t, errors.Join(err, admin.Close(t.Context())))
+	conn := p.Connect(t, d.name).PgConn()
 	d.url = p.URL(d.name)
 	d.source = []string{"connector.class=PostgresConnector", "database.port=" + p.Port, "database.user=postgres",
 		"database.dbname=" + d.name, "slot.name=" + d.name}

@@ -85,6 +85,8 @@ var migrations = [][2]string{
 	{"TRUNCATE events_new", "ALTER TABLE events TRUNCATE PARTITION new"},
 }
 
+const rounds = 3
+
 // generator writes a script while it runs it. It reads the tables from the database, and leaves out
 // the statements that the database refuses.
 type generator struct {
@@ -93,6 +95,8 @@ type generator struct {
 	db     *database
 	script []string
 	count  int
+	// around is what the seed has drawn around its tables.
+	around surrounding
 	// isInTransaction is set while statements need savepoints.
 	isInTransaction bool
 }
@@ -125,37 +129,63 @@ func (g *generator) newName() string {
 }
 
 // generate returns the script of a seed. db is an empty database.
-func generate(t *testing.T, db *database, seed uint64) []string {
-	const rounds = 3
-	g := &generator{t: t, random: rand.New(rand.NewPCG(seed, 0)), db: db}
+func generate(t *testing.T, db *database, seed uint64, around surrounding) []string {
+	g := &generator{t: t, random: rand.New(rand.NewPCG(seed, 0)), db: db, around: around}
 	g.createTables()
 	g.script = append(g.script, stepStart)
-	for range rounds {
+	for round := range rounds {
+		g.add(around.rounds[round])
 		for range 2 + g.random.IntN(2) {
-			g.write(pick(g, listTables(t, db)))
+			g.write(pick(g, g.tables()))
 			g.script = append(g.script, pick(g, []string{stepPause, stepPause, stepKillSource, stepKillSinks,
 				stepStopSource, stepStopSinks}))
 			for !g.migrate() {
 			}
 			g.script = append(g.script, pick(g, []string{stepPause, stepStart}))
 		}
-		for _, of := range listTables(t, db) {
+		for _, of := range g.tables() {
 			if g.random.IntN(3) > 0 {
 				g.write(of)
 			}
 		}
+		g.add(around.beforeCompare[round])
 		g.script = append(g.script, stepCompare)
+		// PostgreSQL refuses these if a sync has left a table with an unfit replica identity.
+		for _, of := range listTables(t, db) {
+			first := quote(of.columns[0].name)
+			g.try("UPDATE " + of.name + " SET " + first + " = " + first + " WHERE false")
+			g.try("DELETE FROM " + of.name + " WHERE false")
+		}
 	}
 	return g.script
 }
 
+// tables returns the tables that get random writes and migrations.
+func (g *generator) tables() []table {
+	return slices.DeleteFunc(listTables(g.t, g.db), func(of table) bool { return strings.HasPrefix(of.name, "fixed_") })
+}
+
+// add appends steps, and the statements that the database takes.
+func (g *generator) add(steps []string) {
+	for _, step := range steps {
+		if strings.HasPrefix(step, "--") {
+			g.script = append(g.script, step)
+		} else if !g.try(step) {
+			g.t.Logf("left out: %.200s", step)
+		}
+	}
+}
+
+func (g *generator) pickType() columnType { return pick(g, slices.Concat(columnTypes, g.around.types)) }
+
 func (g *generator) createTables() {
 	g.try("CREATE TYPE mood AS ENUM ('sad', 'ok', 'glad')")
+	g.add(g.around.beforeTables)
 	for range 2 {
 		columns := "id int PRIMARY KEY, label varchar(40), price decimal(12,2), state " +
 			g.either("mood", "enum('sad','ok','glad')")
 		for _, name := range []string{"order", "Created At", "größe"} {
-			y := pick(g, columnTypes)
+			y := g.pickType()
 			columns += ", " + quote(name) + " " + g.either(y.postgres, y.mysql)
 		}
 		g.try("CREATE TABLE " + g.newName() + " (" + columns + ")")
@@ -166,7 +196,8 @@ func (g *generator) createTables() {
 		g.try("CREATE TABLE events_old PARTITION OF events FOR VALUES FROM (0) TO (9)")
 		g.try("CREATE TABLE events_new PARTITION OF events DEFAULT")
 	}
-	for _, of := range listTables(g.t, g.db) {
+	g.add(g.around.afterTables)
+	for _, of := range g.tables() {
 		for range 12 {
 			g.insert(of)
 		}
@@ -225,7 +256,7 @@ func (g *generator) write(to table) {
 
 // migrate reports whether the database has taken the first statement of a migration.
 func (g *generator) migrate() (hasBegun bool) {
-	tables, m, y := listTables(g.t, g.db), pick(g, migrations), pick(g, columnTypes)
+	tables, m, y := g.tables(), pick(g, slices.Concat(migrations, g.around.migrations)), g.pickType()
 	of, text := pick(g, tables), g.either(m[0], m[1])
 	a, b := pick(g, of.columns), pick(g, of.columns)
 	if a.name == "id" || b.name == "id" || (len(tables) == 1 && text == "DROP TABLE $t") {

@@ -50,7 +50,7 @@ func eachSeed(t *testing.T, test func(t *testing.T, create stage, script []strin
 			for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
 				t.Run(fmt.Sprint(seed), func(t *testing.T) {
 					t.Parallel()
-					test(t, create, generate(t, sources(t), seed))
+					test(t, create, generate(t, sources(t), seed, surrounding{}))
 				})
 			}
 		})
@@ -61,33 +61,41 @@ func eachSeed(t *testing.T, test func(t *testing.T, create stage, script []strin
 // sync, so any that fails here does so because of it.
 func TestSeedsEndEqual(t *testing.T) {
 	eachSeed(t, func(t *testing.T, create stage, script []string) {
-		done, err := replay(t, create, script, true, patience)
-		if err == nil {
-			return
-		}
-		short := shrink(script[:done], time.Now().Add(*shrinkFor), func(steps []string) (fails bool) {
-			t.Run("shrink", func(t *testing.T) {
-				_, err := replay(t, create, steps, false, patience/4)
-				fails = err != nil
-			})
-			return fails
+		checkScript(t, script, func(t *testing.T) *pipeline {
+			source, targets := create(t)
+			return newPipeline(t, source, targets...)
 		})
-		t.Errorf("%v\nscript:\n%s", err, describe(short))
 	})
+}
+
+// checkScript replays a script, and shortens it if it fails.
+func checkScript(t *testing.T, script []string, create func(*testing.T) *pipeline) {
+	done, err := replay(create(t), script, true, patience)
+	if err == nil {
+		return
+	}
+	short := shrink(script[:done], time.Now().Add(*shrinkFor), func(steps []string) (fails bool) {
+		t.Run("shrink", func(t *testing.T) {
+			_, err := replay(create(t), steps, false, patience/4)
+			fails = err != nil
+		})
+		return fails
+	})
+	t.Errorf("%v\nscript:\n%s", err, describe(short))
 }
 
 // describe leaves out the writes of a long script.
 func describe(script []string) string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(script), func(step string) bool {
-		isWrite := strings.Contains(step, ") VALUES (") || strings.Contains(step, "id % 9")
+		isWrite := strings.Contains(step, ") VALUES (") || strings.Contains(step, "id % 9") ||
+			strings.HasSuffix(step, "WHERE false")
 		return isWrite && len(script) > 30
 	}), ";\n")
 }
 
 // replay returns the number of steps up to the first failure.
-func replay(t *testing.T, create stage, script []string, isWhole bool, limit time.Duration) (done int, err error) {
-	source, targets := create(t)
-	p := newPipeline(t, source, targets...)
+func replay(p *pipeline, script []string, isWhole bool, limit time.Duration) (done int, err error) {
+	t, source := p.t, p.source
 	for i, step := range script {
 		switch step {
 		case stepStart:
@@ -104,7 +112,7 @@ func replay(t *testing.T, create stage, script []string, isWhole bool, limit tim
 			source.run(t, "COMMIT")
 			err = p.awaitEqual(limit)
 		default:
-			if _, refusal := source.query(step); isWhole && refusal != nil {
+			if refusal := p.execute(step); isWhole && refusal != nil {
 				err = fmt.Errorf("%s: %w", step, refusal)
 			}
 		}
