@@ -66,7 +66,7 @@ func startReplica(t *testing.T) *host {
 	return h
 }
 
-// create creates a database. options are those of PostgreSQL's CREATE DATABASE.
+// create creates a database. options are for PostgreSQL's CREATE DATABASE.
 func (h *host) create(t *testing.T, options string) *database {
 	switch {
 	case h.postgres != nil:

@@ -21,7 +21,7 @@ import (
 // setting is what a seed has drawn.
 type setting struct {
 	source, target string
-	// names are those of the surroundings.
+	// names lists the surroundings.
 	names  []string
 	around surrounding
 }

@@ -70,7 +70,7 @@ func shortTimeouts(step string) (steps []string) {
 	return steps
 }
 
-// postgresSurroundings are those of a PostgreSQL source.
+// postgresSurroundings apply to a PostgreSQL source.
 var postgresSurroundings = map[string]surrounding{
 	"column list": {afterTables: []string{"CREATE PUBLICATION narrow FOR TABLE n1 (id, label)"}},
 	"row filter":  {afterTables: []string{"CREATE PUBLICATION filtered FOR TABLE n2 WHERE (id > 5)"}},
@@ -116,7 +116,7 @@ var postgresSurroundings = map[string]surrounding{
 		rounds: [rounds][]string{{"UPDATE fixed_large SET label = 'b'"}, {"UPDATE fixed_large SET id = 2"}}},
 }
 
-// mysqlSurroundings are those of a MySQL or MariaDB source. Its server has the others.
+// mysqlSurroundings apply to a MySQL or MariaDB source. Its server has the others.
 var mysqlSurroundings = map[string]surrounding{
 	"huge row": hardValue("fixed_huge", "longblob", "repeat('x', 55000000)"),
 	"cascades": {
@@ -135,8 +135,10 @@ var mysqlSurroundings = map[string]surrounding{
 
 // targetSurroundings has no effect on a target that lacks the means.
 var targetSurroundings = map[string]surrounding{
-	"target down":      {rounds: [rounds][]string{1: {stepTargetDown}}, beforeCompare: [rounds][]string{1: {stepTargetUp}}},
-	"target full":      {rounds: [rounds][]string{2: {stepTargetFull}}, beforeCompare: [rounds][]string{2: {stepTargetUp}}},
+	"target down": {rounds: [rounds][]string{1: {stepTargetDown}},
+		beforeCompare: [rounds][]string{1: {stepTargetUp}}},
+	"target full": {rounds: [rounds][]string{2: {stepTargetFull}},
+		beforeCompare: [rounds][]string{2: {stepTargetUp}}},
 	"PgBouncer":        {},
 	"target timeouts":  {afterTables: shortTimeouts(stepTarget)},
 	"target publishes": {afterTables: []string{stepTarget + "CREATE PUBLICATION onward FOR ALL TABLES"}},
