@@ -63,8 +63,7 @@ func TestSpeedOfTheFirstCopy(t *testing.T) {
 		shell := func(script string) *exec.Cmd { return exec.Command("sh", "-c", script, source.url, dumped.url) }
 		t.Log(rows, "rows, pg_dump:", measure(t, shell(`pg_dump "$0" | psql -Xq "$1"`)))
 
-		r := newRunner(t, "")
-		r.args = []string{"table", "sync", source.url, target.url, "--dir", t.TempDir()}
+		r := newCommand(t, "table", "sync", source.url, target.url, "--dir", t.TempDir())
 		began := time.Now()
 		r.start()
 		awaitOrder(t, target, rows)
@@ -95,6 +94,31 @@ func TestSpeedOfFollowing(t *testing.T) {
 		awaitOrder(t, target, -1)
 		must(t, r.signal(os.Interrupt))
 		t.Log(setting, usage(process, time.Since(began)))
+		must(t, compareAll(t, source, target))
+	}
+}
+
+// TestSpeedOfUpdates measures the command while small updates change rows that have a small or a
+// large unchanged value. TROUPE_TEST_BINARY selects another release.
+func TestSpeedOfUpdates(t *testing.T) {
+	sources, targets := startMeasuring(t)
+	const rows = 100
+	for _, c := range []struct{ noteHashes, updates int }{{1, *speedRows / 10}, {3000, *speedRows / 200}} {
+		source, target := sources(t), targets(t)
+		source.run(t, createOrders+";"+fmt.Sprintf(fillOrders, 1, rows)+fmt.Sprintf("; UPDATE orders SET note = "+
+			"(SELECT string_agg(md5(id || '.' || i), '') FROM generate_series(1, %d) i)", c.noteHashes))
+		r := newCommand(t, "table", "sync", source.url, target.url, "--dir", t.TempDir(), "--name", source.name)
+		r.start()
+		awaitOrder(t, target, rows)
+		began, process := time.Now(), r.running
+		for i := range c.updates {
+			source.run(t, fmt.Sprintf("UPDATE orders SET customer = %d WHERE id = %d", i, 1+i%rows))
+			time.Sleep(time.Duration(c.noteHashes) * time.Microsecond) // so that few share a batch
+		}
+		source.run(t, fmt.Sprintf(fillOrders, -1, -1))
+		awaitOrder(t, target, -1)
+		must(t, r.signal(os.Interrupt))
+		t.Logf("%d updates of %d bytes: %s", c.updates, 32*c.noteHashes, usage(process, time.Since(began)))
 		must(t, compareAll(t, source, target))
 	}
 }
