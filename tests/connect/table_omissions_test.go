@@ -57,8 +57,15 @@ func testOmissionsAreNamed(u *syncUser) {
 	u.inSource("ALTER TABLE orders ADD pinned boolean DEFAULT true")
 	wait.Equal(u.T, patience, "", func() string { return lacks(p.output(), "pinned may be a copy of") })
 	p.Kill()
-	u.start(flag, "--allow-columns=pinned")
+	p = u.start(flag, "--allow-columns=pinned")
 	u.awaitSame("SELECT pinned FROM orders")
+
+	p.Kill()
+	u.expect(1, `this sync leaves out "orders.pin".*--allow-columns`, u.sync()...)
+	u.start("--exclude-columns=PIN").Kill()
+	u.expect(1, `this sync leaves out "PIN"`, u.sync(flag)...)
+	u.start("--allow-columns=pin")
+	u.awaitSame("SELECT pin FROM orders")
 }
 
 func testSyncThroughAPooler(u *syncUser) {

@@ -108,6 +108,32 @@ func (t *Tables) Excludes(n tablesync.Name, column string) bool {
 	return slices.ContainsFunc(t.columns, func(p pattern) bool { return p.MatchString(n.String() + "." + column) })
 }
 
+// ExcludedColumns returns the entries of --exclude-columns.
+func (t *Tables) ExcludedColumns() (entries []string) {
+	for _, p := range t.columns {
+		entries = append(entries, p.given)
+	}
+	return entries
+}
+
+// CheckStillExcluded fails if an entry of an earlier --exclude-columns is neither covered by the
+// present one nor allowed. A forgotten flag would otherwise copy the secrets that it has kept out.
+func (t *Tables) CheckStillExcluded(earlier, allowedLists []string) error {
+	allowed, err := (&Tables{lists: map[string]string{}}).compile("--allow-columns", "", allowedLists, columnExpression)
+	if err != nil {
+		return err
+	}
+	all := slices.Concat(t.columns, allowed)
+	missing := slices.DeleteFunc(slices.Clone(earlier), func(entry string) bool {
+		return slices.ContainsFunc(all, func(p pattern) bool { return p.MatchString(entry) })
+	})
+	if len(missing) > 0 {
+		return fmt.Errorf("this sync leaves out %q, also under later names: repeat that in --exclude-columns, "+
+			"or put it in --allow-columns to copy it", strings.Join(missing, ","))
+	}
+	return nil
+}
+
 // Check fails if an entry of --tables or --exclude-columns matches nothing. A mistyped column would
 // be copied. The map has the columns of each table of the source.
 func (t *Tables) Check(columns map[tablesync.Name][]string) error {

@@ -22,14 +22,11 @@ func (p *pipeline) setTypes(kind string) error {
 	return nil
 }
 
-// allowColumns passes the values of --allow-columns to the source.
-func (p *pipeline) allowColumns(lists []string) (err error) {
-	switch {
-	case lists == nil:
-		return nil
-	case p.Source.Kind != tableaddress.Postgres:
-		return errors.New("--allow-columns is for a PostgreSQL source")
+// allowColumns passes the values of --allow-columns to a source that guards excluded columns.
+func (p *pipeline) allowColumns(lists []string) error {
+	list, err := tableaddress.ColumnList("--allow-columns", lists)
+	if list != "" && p.Source.Kind == tableaddress.Postgres {
+		p.capture.Values["table.sync.allowed.columns"] = list
 	}
-	p.capture.Values["table.sync.allowed.columns"], err = tableaddress.ColumnList("--allow-columns", lists)
 	return err
 }

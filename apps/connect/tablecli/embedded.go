@@ -77,6 +77,9 @@ func (s *syncCommand) runInFolder(ctx context.Context) error {
 	if s.removes {
 		return e.remove(ctx, !isNew)
 	}
+	if err := s.pipeline.Tables.CheckStillExcluded(stored.ExcludedColumns, s.allowedColumns); err != nil {
+		return err
+	}
 	s.sourceMayDiffer = s.pipeline.hasChosenName() && stored.Source != s.pipeline.Source.String()
 	held, err := s.admit(ctx, isNew || stored.Source != s.pipeline.Source.String() ||
 		stored.Target != s.pipeline.Target.String())
@@ -122,7 +125,7 @@ func (e *embedded) fillFolder(ctx context.Context) error {
 		}
 	}
 	e.summary = summary{Name: e.pipeline.name, Source: e.pipeline.Source.String(), Target: e.pipeline.Target.String(),
-		Time: time.Now(), Tables: e.summary.Tables}
+		Time: time.Now(), Tables: e.summary.Tables, ExcludedColumns: e.pipeline.Tables.ExcludedColumns()}
 	if err := e.folder.save(e.summary); err != nil {
 		return err
 	}

@@ -47,6 +47,8 @@ type summary struct {
 	Source  string    `json:"source"`
 	Target  string    `json:"target"`
 	Time    time.Time `json:"time"`
+	// ExcludedColumns has the entries of the last --exclude-columns.
+	ExcludedColumns []string `json:"excluded_columns,omitempty"`
 	// Errors are from the tasks that are failed.
 	Errors []string `json:"errors,omitempty"`
 	// Notes say what the tasks are waiting for.
@@ -180,7 +182,7 @@ func (p *place) findFolder() (folder, summary, error) {
 	s, err := f.load()
 	isOther := p.name != "" && string(s.Name) != p.name
 	if err == nil && (s.Name == "" || isOther) {
-		err = fmt.Errorf("the sync is not in %s: name its folder with --dir", f)
+		err = fmt.Errorf("the sync is not in %s: name its folder with --dir; a sync on a cluster has none", f)
 	}
 	return f, s, err
 }

@@ -71,7 +71,7 @@ A PostgreSQL source retains WAL while the sync is stopped. When you are done, ru
 	f.BoolVar(&s.isNewSource, "new-source", false, "with --name: let another SOURCE than before replace the copies")
 	f.Var(when.Flag(&s.untilIdle, 0), "until-idle", "end once all tables are copied, and none has changed for this long")
 	f.StringArrayVar(&s.allowedColumns, "allow-columns", nil,
-		"copy these new `columns` of PostgreSQL, although they resemble excluded ones")
+		"copy these `columns`, although they were excluded or resemble excluded ones")
 	f.StringVar(&s.types, "types", "",
 		"the `kind` of the copies' types between PostgreSQL servers: source (for a new sync, the default) or wide")
 	f.StringVar(&s.logLevel, "log-level", "error", "the least `level` of the log's lines: debug, info, warn or error")
