@@ -40,7 +40,7 @@ func startHost(t *testing.T, name string) *host {
 	case "postgres 15":
 		return &host{postgres: servers.StartPostgres(t, slots...)}
 	case "postgres 18":
-		return &host{postgres: servers.StartPostgres18(t, slots...)}
+		return &host{postgres: servers.StartPostgres18(t, append(slots, "max_active_replication_origins=300")...)}
 	case "mysql 8.4":
 		return &host{mysql: servers.StartMySQL84(t)}
 	case "mysql 9":
