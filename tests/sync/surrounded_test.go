@@ -148,7 +148,11 @@ func (s *site) preparePostgresTarget(isPooled bool) {
 	// Hosted servers become read-only when their disks are full.
 	s.setOutage(stepTargetFull, func() error { return alter("SET default_transaction_read_only = on") })
 	s.setOutage(stepTargetUp, func() error {
-		return outside("ALTER DATABASE $d ALLOW_CONNECTIONS true; ALTER DATABASE $d RESET default_transaction_read_only")
+		const allow, reset = "ALTER DATABASE $d ALLOW_CONNECTIONS true", "RESET default_transaction_read_only"
+		if isPooled { // the pooler would keep its read-only sessions
+			return errors.Join(outside(allow), alter(reset))
+		}
+		return outside(allow + "; ALTER DATABASE $d " + reset)
 	})
 }
 
