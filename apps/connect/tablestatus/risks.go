@@ -4,12 +4,16 @@ package tablestatus
 const (
 	UnlimitedWAL          = "unlimited WAL"
 	UnprotectedMigrations = "unprotected migrations"
+	FullIdentity          = "full identity"
 	SynchronousStandby    = "synchronous standby"
 	InheritedRows         = "inherited rows"
 )
 
 // IsRisk reports whether a detail is one of those. They do not pass by themselves.
 func IsRisk(detail string) bool {
-	return detail == UnlimitedWAL || detail == UnprotectedMigrations || detail == SynchronousStandby ||
-		detail == InheritedRows
+	switch detail {
+	case UnlimitedWAL, UnprotectedMigrations, FullIdentity, SynchronousStandby, InheritedRows:
+		return true
+	}
+	return false
 }

@@ -34,6 +34,8 @@ type catalogTable struct {
 	IsLogged, IsOwned, IsReadable, HidesRows bool
 	// IsLimited is set if the publication has a row filter or a column list for it.
 	IsLimited bool
+	// HasColumnList is set if its identity is FULL, and any publication has a column list for it.
+	HasColumnList bool
 	// HasHeirs is set if tables other than partitions inherit from it.
 	HasHeirs bool
 
@@ -138,6 +140,10 @@ const syncKeySQL = `SELECT json_build_object('columns', numbers, 'primary', indi
 	ORDER BY numbers <@ (SELECT (indkey::int2[])[:indnkeyatts - 1] ` + identityIndexSQL + ` AND c.relkind = 'r') DESC,
 		indisprimary DESC, indexrelid LIMIT 1`
 
+// columnListSQL finds the column lists for the table c, or for a table above it.
+const columnListSQL = `SELECT FROM pg_publication_rel r WHERE to_jsonb(r) ->> 'prattrs' IS NOT NULL
+	AND r.prrelid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid)))`
+
 // catalogSQL takes no lock on any table. $1 is the publication.
 const catalogSQL = `SELECT json_strip_nulls(json_build_object('oid', c.oid::int8, 'file', relfilenode::int8,
 		'link', h.xmin::text, 'member', m.oid::int8, 'schema', nspname, 'name', relname, 'kind', relkind,
@@ -146,6 +152,7 @@ const catalogSQL = `SELECT json_strip_nulls(json_build_object('oid', c.oid::int8
 		'isLogged', relpersistence = 'p', 'isOwned', pg_has_role(relowner, 'USAGE'),
 		'isReadable', has_table_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'),
 		'hidesRows', row_security_active(c.oid), 'isLimited', jsonb_strip_nulls(to_jsonb(m)) ?| '{prqual,prattrs}',
+		'hasColumnList', relreplident = 'f' AND EXISTS (` + columnListSQL + `),
 		'hasHeirs', relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid),
 		'key', (` + syncKeySQL + `),
 		'columns', (SELECT json_agg(json_build_object('name', CASE WHEN NOT attisdropped THEN attname END,

@@ -22,6 +22,8 @@ const ledgerPrefix = "troupe_identities_"
 type formerIdentity struct {
 	Kind  string `json:"kind"`
 	Index uint32 `json:"index,omitempty"`
+	// WasNeeded is set if the table had no identity. Release 0.6.0 never sets it.
+	WasNeeded bool `json:"needed,omitempty"`
 }
 
 // ledger has entries by the OIDs of their tables.
@@ -74,8 +76,9 @@ func (d *database) writeLedger(ctx context.Context, old, next ledger) error {
 }
 
 // plan returns the next entries of this sync, and the tables that should get their identities back.
-// An entry is written before its table gets FULL, and removed after the table has lost it.
-func (l ledgers) plan(all []*catalogTable, wanted map[uint32]bool) (next ledger, returning map[uint32]bool) {
+// An entry is written before its table gets FULL, and removed after the table has lost it. The
+// entries of kept stay.
+func (l ledgers) plan(all []*catalogTable, wanted, kept map[uint32]bool) (next ledger, returning map[uint32]bool) {
 	next, returning = ledger{}, map[uint32]bool{}
 	for _, t := range all {
 		former, isOwn := l.own[t.OID]
@@ -87,9 +90,9 @@ func (l ledgers) plan(all []*catalogTable, wanted map[uint32]bool) (next ledger,
 		_, identifies := t.identityClause(former)
 		switch {
 		case wanted[t.OID] && !t.hasIdentity():
-			next[t.OID] = formerIdentity{Kind: t.Identity}
+			next[t.OID] = formerIdentity{Kind: t.Identity, WasNeeded: true}
 		case t.Identity != "f", !isOwn && !isShared:
-		case !identifies && (wanted[t.OID] || t.Member != 0):
+		case kept[t.OID], !identifies && (wanted[t.OID] || t.Member != 0):
 			next[t.OID] = former
 		case isOwn && !isYielded:
 			next[t.OID] = former
@@ -97,6 +100,29 @@ func (l ledgers) plan(all []*catalogTable, wanted map[uint32]bool) (next ledger,
 		}
 	}
 	return next, returning
+}
+
+// keptWithoutTrigger returns the tables with a key that keep the FULL of release 0.6.0, and their
+// names. Under that release a migration could drop a key and then update the table. Without the
+// event trigger only FULL allows that, so it stays unless it can make writes fail itself.
+func (l ledgers) keptWithoutTrigger(all []*catalogTable, wanted map[uint32]bool, version int) (
+	kept map[uint32]bool, names []string) {
+	kept = map[uint32]bool{}
+	for _, t := range all {
+		former, isOwn := l.own[t.OID]
+		_, identifies := t.identityClause(former)
+		if isOwn && !former.WasNeeded && identifies && wanted[t.OID] && t.Identity == "f" && !t.mayRefuseFull(version) {
+			kept[t.OID] = true
+			names = append(names, t.String())
+		}
+	}
+	return kept, names
+}
+
+// mayRefuseFull reports whether a publication can make a table with FULL refuse updates.
+func (t *catalogTable) mayRefuseFull(version int) bool {
+	isGenerated := func(c syncColumn) bool { return c.Generated != "" && !c.IsDropped }
+	return t.HasColumnList || (version >= generatedVersion && slices.ContainsFunc(t.Columns, isGenerated))
 }
 
 // identityClause returns what follows REPLICA IDENTITY for a former identity, and whether the table

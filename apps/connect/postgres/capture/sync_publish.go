@@ -164,7 +164,7 @@ func (p *publisher) publishChosen(ctx context.Context, all []*catalogTable) (has
 	if err != nil {
 		return false, err
 	}
-	entries, returning := l.plan(all, wanted)
+	entries, returning := l.plan(all, wanted, p.reportKept(l, all, wanted))
 	if err := p.writeLedger(ctx, l.own, entries); err != nil {
 		return false, err
 	}
@@ -204,6 +204,17 @@ func (p *publisher) publishChosen(ctx context.Context, all []*catalogTable) (has
 		}
 	}
 	return hasAltered, nil
+}
+
+// reportKept returns the tables that keep FULL for lack of the event trigger.
+func (p *publisher) reportKept(l ledgers, all []*catalogTable, wanted map[uint32]bool) (kept map[uint32]bool) {
+	var names []string
+	if p.triggerObstacle != "" {
+		kept, names = l.keptWithoutTrigger(all, wanted, p.version)
+	}
+	p.report(tablestatus.FullIdentity, core.Abridge(names, ": it keeps REPLICA IDENTITY FULL until the sync has its "+
+		"event trigger, so its updates write more WAL, and a publication's column list would make them fail"))
+	return kept
 }
 
 // returnIdentity leaves FULL for good to a table whose other publications have come to need it.

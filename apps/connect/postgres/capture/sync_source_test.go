@@ -46,7 +46,7 @@ func (r *syncRig) setFull(formers map[string]string) {
 		r.exec("ALTER TABLE " + table + " REPLICA IDENTITY FULL")
 		entries[oidOf(table)] = formerIdentity{Kind: "d"}
 		if index != "" {
-			entries[oidOf(table)] = formerIdentity{"i", oidOf(index)}
+			entries[oidOf(table)] = formerIdentity{Kind: "i", Index: oidOf(index)}
 		}
 	}
 	r.must(visit(r.Context(), r.task(), func(d *database) error {
@@ -203,6 +203,35 @@ func testSyncWithoutSuperuser(r *syncRig) {
 	r.exec("ALTER TABLE t DROP CONSTRAINT t_pkey", "ALTER TABLE t REPLICA IDENTITY FULL; DELETE FROM t")
 	r.must(remove(r.Context(), r.task()))
 	r.equal(r.identities(), "fd")
+}
+
+// testSyncUpgradedWithoutSuperuser has the migration that release 0.6.0 allowed. The table u gets a
+// column list, v gets its identity back by hand, and w waits for the trigger.
+func testSyncUpgradedWithoutSuperuser(r *syncRig) {
+	r.exec(plainTable, `CREATE USER heir REPLICATION; GRANT CREATE ON DATABASE upgraded TO heir;
+		ALTER TABLE t OWNER TO heir`)
+	for _, name := range []string{"u", "v", "w"} {
+		r.exec(fmt.Sprintf("CREATE TABLE %s (LIKE t INCLUDING ALL); ALTER TABLE %[1]s OWNER TO heir", name))
+	}
+	r.start("database.user=heir")
+	r.awaitEqual()
+	r.stop()
+	r.setFull(map[string]string{"t": "", "u": "", "v": "", "w": ""})
+	r.exec("ALTER PUBLICATION " + r.value("SELECT pubname FROM pg_publication WHERE pubname ~ '^troupe_identities'") +
+		" OWNER TO heir")
+	r.start()
+	r.exec("CREATE PUBLICATION theirs FOR TABLE u (id); ALTER TABLE v REPLICA IDENTITY DEFAULT")
+	r.awaitText("fddf", r.identities)
+	r.awaitText("public.t, public.w", func() string {
+		names, _, _ := strings.Cut(fmt.Sprint(r.detail(tablestatus.FullIdentity)), ":")
+		return names
+	})
+	r.stop()
+	r.exec("ALTER TABLE t DROP CONSTRAINT t_pkey; UPDATE t SET id = -id; ALTER TABLE t ADD PRIMARY KEY (id)",
+		"UPDATE u SET a = 'n'", "ALTER ROLE heir SUPERUSER")
+	r.start()
+	r.awaitText("dddd", r.identities)
+	r.awaitEqual()
 }
 
 // testSyncOnceAsSuperuser follows the other advice. The trigger outlasts the user's right.

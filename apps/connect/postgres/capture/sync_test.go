@@ -36,7 +36,8 @@ func TestSyncSource(t *testing.T) {
 		"returned": testSyncReturnsIdentities, "together": testSyncsReturnIdentitiesTogether,
 		"owner": testSyncWithoutSuperuser, "keyed": testSyncKeyAddedWhileStopped, "unlogged": testSyncSetUnlogged,
 		"heirs": testSyncNamesInheritedRows, "promoted": testSyncOnceAsSuperuser,
-		"bytes": testSyncBadBytes, "untranslatable": testSyncUntranslatable, "undecodable": testSyncUndecodable,
+		"upgraded": testSyncUpgradedWithoutSuperuser,
+		"bytes":    testSyncBadBytes, "untranslatable": testSyncUntranslatable, "undecodable": testSyncUndecodable,
 	} {
 		running.Go(func() error {
 			t.Run(name, func(t *testing.T) { run(newSyncRig(t, server, name)) })

@@ -19,7 +19,7 @@ import (
 // A user who may not create event triggers has no equivalent. The server checks the identity before
 // any table trigger fires, and nothing but a table's own removal cascades to its publications. FULL
 // for all tables would trade this fault for others, and multiply the WAL. So the status names the
-// tables at risk.
+// tables at risk, and only a sync of release 0.6.0 keeps the FULL that it has.
 
 // triggerSQL is the body of the trigger's function, for a publication and a ledger. After a
 // statement it alters only tables that the migration has locked. Its errors become warnings.
