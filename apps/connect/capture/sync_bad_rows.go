@@ -22,7 +22,7 @@ import (
 // The pause before a held table is read again doubles between these.
 const holdMin, holdMax = 2 * time.Second, 5 * time.Minute
 
-// hold shows a table as stopped from a reading with a bad row until a whole reading is committed.
+// hold shows a table as stopped from a failed reading until a whole reading is committed.
 // Without it, the status would look healthy during each further attempt.
 type hold struct {
 	cause   string
@@ -100,18 +100,27 @@ func (s *Sync) applyOutcome(o outcome) {
 		s.Outdate(t, o.fault)
 	default:
 		s.holdTable(t, o.fault+"; change or delete that row, or exclude the table: it is tried again by itself, "+
-			"and at once after troupe table reread")
+			"and at once after troupe table reread", true)
 	}
 }
 
+// Hold stops a table whose rows the server has failed to send. It is read again after a pause, and
+// shows as stopped until a whole reading is committed.
+func (s *Sync) Hold(t *SyncedTable, cause string) {
+	s.holdTable(t, cause, t.Phase == tablestatus.Reading)
+}
+
 // holdTable stops a table. Its failed readings then take a tenth of the time at most.
-func (s *Sync) holdTable(t *SyncedTable, cause string) {
+func (s *Sync) holdTable(t *SyncedTable, cause string, hasRead bool) {
 	now := time.Now()
 	h := cmp.Or(s.holdOf(t), &hold{})
 	h.cause = cause
-	t.pace.endedAt = now // it also spaces the attempts that a source begins earlier
 	h.pause = min(max(2*h.pause, holdMin), holdMax)
-	h.retryAt = now.Add(max(h.pause, 9*now.Sub(cmp.Or(t.pace.beganAt, now))))
+	h.retryAt = now.Add(h.pause)
+	if hasRead {
+		t.pace.endedAt = now // it also spaces the attempts that a source begins earlier
+		h.retryAt = now.Add(max(h.pause, 9*now.Sub(cmp.Or(t.pace.beganAt, now))))
+	}
 	if s.requests.holds == nil {
 		s.requests.holds = map[*SyncedTable]*hold{}
 	}
@@ -130,8 +139,8 @@ func (s *Sync) holdOf(t *SyncedTable) *hold {
 	return h
 }
 
-// IsHeld reports whether a bad row has stopped a table. [Sync.AnswerRequests] outdates it after a
-// pause. A source can do so earlier, as after a migration.
+// IsHeld reports whether a failed reading has stopped a table. [Sync.AnswerRequests] outdates it
+// after a pause. A source can do so earlier, as after a migration.
 func (s *Sync) IsHeld(t *SyncedTable) bool {
 	return t.Phase == tablestatus.Stopped && s.holdOf(t) != nil
 }

@@ -123,6 +123,28 @@ func TestABadRowStopsItsTableUntilAReadingPasses(t *testing.T) {
 	}
 }
 
+func TestOnlyAFailedReadingLengthensAHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBadRows(t)
+		b.read("a")
+		b.expect(24*time.Hour, tablestatus.Following, "")
+		b.sync.Hold(b.synced, "a lookup has failed")
+		for _, pause := range []time.Duration{holdMin, 9 * time.Minute} {
+			b.expect(pause-1, tablestatus.Stopped, "has failed")
+			if !b.sync.IsHeld(b.synced) {
+				t.Fatalf("the retry comes before %v", pause)
+			}
+			b.expect(1, tablestatus.Stopped, "has failed")
+			if b.synced.Phase != tablestatus.Waiting {
+				t.Fatalf("the table is %s after %v", b.synced.Phase, pause)
+			}
+			b.sync.Begin(b.synced, &tablesync.Shape{}, 0)
+			time.Sleep(time.Minute)
+			b.sync.Hold(b.synced, "a chunk has failed")
+		}
+	})
+}
+
 func TestABadChangeOnlyBeginsAGeneration(t *testing.T) {
 	for _, bad := range []string{"L", "U"} {
 		b := newBadRows(t)

@@ -22,7 +22,7 @@ type requests struct {
 	first int64
 	// offsets has the place after the answered requests, until a batch takes it.
 	offsets []connect.Offset
-	// holds has the tables that a bad row has stopped.
+	// holds has the tables that a failed reading has stopped.
 	holds map[*SyncedTable]*hold
 
 	mutex   sync.Mutex

@@ -169,15 +169,11 @@ func (y *tracker) missChange(t *syncedTable, cause string) {
 	y.outdate(t, cause)
 }
 
-// stop reports a table's fault. A table that had many rows waits longer for its next attempt.
+// stop reports why a table's reading cannot begin. Further attempts write no record while they fail.
 func (y *tracker) stop(t *syncedTable, fault error) {
-	const pauseMax, perRow, readingMax = 15 * time.Second, 100 * time.Microsecond, time.Hour
+	const pauseMax = 15 * time.Second
 	t.faults++
-	pause := min(time.Duration(t.faults)*time.Second, pauseMax)
-	if t.Phase == tablestatus.Reading {
-		pause += min(time.Duration(t.Sequence)*perRow, readingMax)
-	}
-	t.retryAt = time.Now().Add(pause)
+	t.retryAt = time.Now().Add(min(time.Duration(t.faults)*time.Second, pauseMax))
 	y.generations.Stop(t.SyncedTable, fault.Error())
 }
 
@@ -189,6 +185,12 @@ func (y *tracker) storeFacts(t *syncedTable) {
 
 // failTurn takes the error of a table's turn, and returns it if it concerns all tables.
 func (y *tracker) failTurn(t *syncedTable, err error) error {
+	isOwnFault := isRequestFault(err) && !errors.Is(err, errStale) && y.synced[t.name] == t
+	if isOwnFault && t.faults > 0 && t.Phase == tablestatus.Reading {
+		t.closeCursor()
+		y.generations.Hold(t.SyncedTable, err.Error())
+		return nil
+	}
 	if t.cursor != nil {
 		y.outdate(t, "its reading was interrupted")
 	}
@@ -198,7 +200,7 @@ func (y *tracker) failTurn(t *syncedTable, err error) error {
 		t.retryAt = time.Now().Add(syncTick << min(t.delays, 6))
 	case !isRequestFault(err):
 		return err
-	case y.synced[t.name] != t:
+	case !isOwnFault:
 	case t.faults == 0: // the definition from the catalog may help
 		t.faults++
 		t.retryAt = time.Now().Add(idleTick)

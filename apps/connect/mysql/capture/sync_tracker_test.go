@@ -223,7 +223,7 @@ func TestReadingsThatEndAGeneration(t *testing.T) {
 	s := newScript(t)
 	s.check(errors.Join(s.failTurn(s.begin("t"), denied), s.failTurn(s.begin("t"), denied)))
 	lost := errors.New("the server is gone")
-	if s.table("t").Phase != tablestatus.Stopped || s.failTurn(s.table("parent"), lost) != lost {
+	if !s.generations.IsHeld(s.table("t").SyncedTable) || s.failTurn(s.table("parent"), lost) != lost {
 		t.Errorf("the table is %s after two faults, or an error of all tables is contained", s.table("t").Phase)
 	}
 }

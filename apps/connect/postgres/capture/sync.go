@@ -255,7 +255,7 @@ func (s *syncer) openReceiver(ctx context.Context, isUntranslated bool) error {
 
 // tendTables does the work between two turns of the stream, and reports whether it has read rows.
 func (s *syncer) tendTables(ctx context.Context) (hasRead bool, err error) {
-	if isRetryDue := s.takeRetries(time.Now()); s.needsSurvey.Swap(false) || isRetryDue {
+	if s.needsSurvey.Swap(false) {
 		if err := s.survey(ctx); err != nil {
 			return false, err
 		}

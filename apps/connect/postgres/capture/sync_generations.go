@@ -31,8 +31,6 @@ type generations struct {
 	byStore  map[uint32]*followed
 	// bindings has an entry for each table that the stream has described.
 	bindings map[uint32]*binding
-	// retries has the times at which a stopped table needs a survey, earliest first.
-	retries []time.Time
 	// oldRow and newRow are the buffers of a [rowChange].
 	oldRow, newRow []cell
 }
@@ -132,23 +130,11 @@ func (g *generations) noteLockedLookup(f *followed, waited time.Duration) {
 
 // stopUnreadable stops a table for a while, unless the survey since the failure explains that. It
 // reports whether it has done so. tried is the entry for which the query was made.
-func (g *generations) stopUnreadable(f *followed, tried *catalogTable, failure error, now time.Time) bool {
-	const retryInterval = 15 * time.Second
+func (g *generations) stopUnreadable(f *followed, tried *catalogTable, failure error) bool {
 	isMigrated := failure == errStale || postgres.SQLState(failure) == undefinedTable || f.entry != tried
 	if isMigrated || f.Phase == tablestatus.Stopped || f.Phase == tablestatus.Dropped {
 		return false
 	}
-	g.sync.Stop(f.SyncedTable, describeUnreadable(failure))
-	f.retryAt = now.Add(retryInterval)
-	g.retries = append(g.retries, f.retryAt)
+	g.sync.Hold(f.SyncedTable, describeUnreadable(failure))
 	return true
-}
-
-// takeRetries reports whether the time of a stopped table has come since the last call.
-func (g *generations) takeRetries(now time.Time) (isDue bool) {
-	for len(g.retries) > 0 && !now.Before(g.retries[0]) {
-		g.retries = g.retries[1:]
-		isDue = true
-	}
-	return isDue
 }

@@ -63,7 +63,7 @@ func (s *syncer) containFailure(ctx context.Context, f *followed, err error) err
 	if err := s.survey(ctx); err != nil {
 		return err
 	}
-	if !s.stopUnreadable(f, entry, err, time.Now()) {
+	if !s.stopUnreadable(f, entry, err) {
 		return errBusy
 	}
 	return nil

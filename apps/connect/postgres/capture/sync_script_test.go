@@ -109,7 +109,7 @@ func (s *script) survey() {
 		s.Fatal(err)
 	}
 	s.lsn += 10
-	for _, r := range s.noteCatalog(all, s.at.updateGuards(s.options, all), horizon{next: s.xid + 1}, s.now) {
+	for _, r := range s.noteCatalog(all, s.at.updateGuards(s.options, all), horizon{next: s.xid + 1}) {
 		s.examine(r)
 		s.reconcile(r, s.lsn)
 	}

@@ -258,21 +258,14 @@ func TestGenerationsAfterFailedQueries(t *testing.T) {
 			tried := s.table().entry
 			s.addColumn("b")
 			s.survey()
-			s.stopUnreadable(s.table(), tried, failure, s.now)
+			s.stopUnreadable(s.table(), tried, failure)
 		}, "following"},
 		"unreadable": {nil, func(s *script) {
-			s.stopUnreadable(s.table(), s.table().entry, failure, s.now)
-			for range 15 {
-				s.survey()
-				s.expect("stopped: it cannot be read: no such file")
-				if s.takeRetries(s.now) {
-					s.Fatal("the retry is early")
-				}
-				s.now = s.now.Add(time.Second)
-			}
-			if !s.takeRetries(s.now) || s.takeRetries(s.now) {
-				s.Error("the retry is not due once")
-			}
+			s.stopUnreadable(s.table(), s.table().entry, failure)
+			s.survey()
+			s.expect("stopped: it cannot be read: no such file")
+			s.dropColumn(1)
+			s.survey()
 		}, "waiting"},
 	})
 }

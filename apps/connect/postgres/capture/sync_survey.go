@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	core "github.com/troupe-broker/troupe/apps/connect/capture"
 	"github.com/troupe-broker/troupe/apps/connect/postgres"
@@ -28,7 +27,7 @@ func (s *syncer) survey(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, r := range s.noteCatalog(all, s.at.updateGuards(s.options, all), seen, time.Now()) {
+	for _, r := range s.noteCatalog(all, s.at.updateGuards(s.options, all), seen) {
 		if err := s.db.examine(ctx, r); err != nil {
 			return err
 		}

@@ -32,8 +32,6 @@ type followed struct {
 	rowBytes int
 	// turnAt is the earliest time for the next attempt to read. The earliest table goes first.
 	turnAt time.Time
-	// retryAt is the time until which the table stays stopped after the server has refused its rows.
-	retryAt time.Time
 }
 
 // review is a table whose entry in the catalog has changed, or that may no longer need to stop.
@@ -62,8 +60,7 @@ type newPart struct {
 
 // noteCatalog adds, stops and drops tables by a catalog that has at least the transactions of seen.
 // Each review that it returns must be reconciled before the next change is judged.
-func (g *generations) noteCatalog(all []*catalogTable, guards map[uint32]guard, seen horizon, now time.Time) (
-	reviews []*review) {
+func (g *generations) noteCatalog(all []*catalogTable, guards map[uint32]guard, seen horizon) (reviews []*review) {
 	byTopic := map[string][]*catalogTable{}
 	for _, t := range g.options.chooseSynced(all) {
 		topic := g.options.TopicName(g.options.Prefix, t.Schema, t.Name)
@@ -84,8 +81,7 @@ func (g *generations) noteCatalog(all []*catalogTable, guards map[uint32]guard, 
 			g.sync.Stop(f.SyncedTable, "it would share a topic with "+rivals[0].String()+": leave one of them out")
 		case suspect != "":
 			g.sync.Stop(f.SyncedTable, suspect)
-		case !t.equals(f.entry),
-			f.Phase == tablestatus.Stopped && !now.Before(f.retryAt) && !g.sync.IsHeld(f.SyncedTable):
+		case !t.equals(f.entry), f.Phase == tablestatus.Stopped && !g.sync.IsHeld(f.SyncedTable):
 			reviews = append(reviews, f.newReview(t, guards[t.OID].Protected))
 		}
 	}
@@ -137,7 +133,6 @@ func (g *generations) reconcile(r *review, end pglogrepl.LSN) {
 	f.table = r.table
 	f.shape = r.shape
 	if f.Phase == tablestatus.Stopped {
-		f.retryAt = time.Time{}
 		g.sync.Outdate(f.SyncedTable, "")
 	}
 	old := f.facts
