@@ -226,9 +226,14 @@ func testSyncOnACluster(u *syncUser) {
 	u.expect(0, "Removed the sync's offsets and 1 topic", u.sync("--remove", "-b", brokers)...)
 	u.expectNoTraces()
 	u.expect(1, `no table "orders"`, "table", "reread", "orders", "-b", brokers)
-	u.inSource("UPDATE orders SET item = 'rice'")
-	u.expect(0, allFollowing, u.sync("--until-idle", "1s", "-b", brokers)...)
-	u.awaitEqual()
+	u.inSource("UPDATE orders SET item = 'rice'; ALTER TABLE orders ADD pin int DEFAULT 7")
+	once := u.sync("--until-idle", "1s", "-b", brokers)
+	u.expect(0, allFollowing, slices.Concat(once, []string{"--exclude-columns=pin"})...)
+	u.expect(1, `this sync leaves out "pin"`, once...)
+	u.expect(0, allFollowing, slices.Concat(once, []string{"--allow-columns=pin"})...)
+	u.expect(0, allFollowing, once...)
+	u.awaitSame("SELECT item, pin FROM orders")
+	u.expect(0, "Removed the sync's offsets and 2 topics", u.sync("--remove", "-b", brokers)...)
 }
 
 func testSyncOnWorkers(u *syncUser) {

@@ -56,6 +56,10 @@ func (s *syncCommand) runOnCluster(ctx context.Context, cluster *state.Cluster) 
 	if s.removes {
 		return s.removeFromCluster(ctx, cluster, topics)
 	}
+	excluded, err := loadExcluded(ctx, cluster, name, topics)
+	if err := cmp.Or(err, s.pipeline.Tables.CheckStillExcluded(excluded, s.allowedColumns)); err != nil {
+		return err
+	}
 	s.sourceMayDiffer = s.pipeline.hasChosenName() && !slices.Contains(topics, s.pipeline.originTopic())
 	held, err := s.admit(ctx, len(topics) == 0 || s.sourceMayDiffer)
 	if err != nil {
@@ -64,6 +68,11 @@ func (s *syncCommand) runOnCluster(ctx context.Context, cluster *state.Cluster) 
 	defer held.release()
 	if s.sourceMayDiffer {
 		if err := s.pipeline.storeOrigin(ctx, cluster, topics); err != nil {
+			return err
+		}
+	}
+	if entries := s.pipeline.Tables.ExcludedColumns(); !slices.Equal(entries, excluded) {
+		if err := storeExcluded(ctx, cluster, name, entries); err != nil {
 			return err
 		}
 	}

@@ -217,8 +217,6 @@ func testSyncUpgradedWithoutSuperuser(r *syncRig) {
 	r.awaitEqual()
 	r.stop()
 	r.setFull(map[string]string{"t": "", "u": "", "v": "", "w": ""})
-	r.exec("ALTER PUBLICATION " + r.value("SELECT pubname FROM pg_publication WHERE pubname ~ '^troupe_identities'") +
-		" OWNER TO heir")
 	r.start()
 	r.exec("CREATE PUBLICATION theirs FOR TABLE u (id); ALTER TABLE v REPLICA IDENTITY DEFAULT")
 	r.awaitText("fddf", r.identities)
