@@ -20,7 +20,7 @@ func excludedTopic(cluster *state.Cluster, name syncName) *sdk.Topic[[]string] {
 	return sdk.NewTopic(cluster.Client, name.prefix(), sdk.JSON[[]string]())
 }
 
-// loadExcluded returns the entries of the last start. topics has those of the sync.
+// loadExcluded returns the entries of the last start. topics lists the sync's topics.
 func loadExcluded(ctx context.Context, cluster *state.Cluster, name syncName, topics []string) ([]string, error) {
 	if !slices.Contains(topics, name.prefix()) {
 		return nil, nil

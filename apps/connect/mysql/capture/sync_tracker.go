@@ -169,7 +169,7 @@ func (y *tracker) missChange(t *syncedTable, cause string) {
 	y.outdate(t, cause)
 }
 
-// stop reports why a table's reading cannot begin. Further attempts write no record while they fail.
+// stop reports why a table's reading cannot begin. Further attempts fail without a record.
 func (y *tracker) stop(t *syncedTable, fault error) {
 	const pauseMax = 15 * time.Second
 	t.faults++
