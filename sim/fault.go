@@ -73,6 +73,8 @@ const (
 	ReadOnly     FaultKind = "read-only"
 	Slow         FaultKind = "slow"
 	Hung         FaultKind = "hung"
+	// Budget limits a disk to Times operations and Amount KiB a second, until all faults end.
+	Budget FaultKind = "budget"
 
 	Rot     FaultKind = "rot"     // flipped bits in files at rest, after a clean shutdown
 	Garbled FaultKind = "garbled" // a sector of noise in files at rest

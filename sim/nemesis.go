@@ -218,6 +218,8 @@ func (n *nemesis) inject(f Fault) {
 	case Slow, Hung:
 		h.Slow(float64(f.Amount))
 		n.later(duration, func() { h.Slow(t.scenario.Disk.Slow) })
+	case Budget:
+		n.limitDisk(h, f)
 	case SyncError, SyncDirError, WriteError, ShortWrite, ReadError:
 		n.breakDisk(h, f)
 	case Descriptors, Memory:
@@ -376,6 +378,7 @@ func (n *nemesis) stop() {
 		n.endFrozen(h)
 		h.clearDiskFaults()
 		h.Slow(n.trial.scenario.Disk.Slow)
+		h.SetBudget(vfs.Budget{})
 		h.Resume()
 		// After a failed sync the page cache shows what the disk does not have. The kernel calls it
 		// clean, and the next process cannot find out. The log must be right all the same.

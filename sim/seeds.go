@@ -143,7 +143,7 @@ func (s Share) runWorld(seed uint64) Outcome {
 func (s Share) Draw(seed uint64) *Scenario {
 	switch {
 	case s.Swarm:
-		return DrawSwarm(seed, s.Nodes, s.Forced|DrawMix(seed, s.Nodes))
+		return DrawSwarm(seed, s.Nodes, s.Forced|DrawMix(seed, s.Nodes)).addDiskBudgets()
 	case s.Forced == 0:
 		return DrawCluster(seed, s.Nodes)
 	case s.Forced == WithRacks:

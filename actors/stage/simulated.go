@@ -86,11 +86,23 @@ func (s *Simulated) DelayJob(by time.Duration) { s.driver.jobDelay += by }
 // Stall is called by a disk that makes its caller wait, be that an actor or offloaded work. The
 // stalls of one message or job add up, to at most limit.
 func (s *Simulated) Stall(by, limit time.Duration) {
-	delay := &s.driver.unusedDelay
-	if s.driver.inJob {
-		delay = &s.driver.jobDelay
-	}
+	delay := s.driver.callerDelay()
 	*delay = min(*delay+by, limit)
+}
+
+// Queue is called by a disk whose queue makes its caller wait. The operations of one message or job
+// overlap, so the longest wait counts.
+func (s *Simulated) Queue(wait time.Duration) {
+	delay := s.driver.callerDelay()
+	*delay = max(*delay, wait)
+}
+
+// callerDelay returns the delay of the job that runs, or else of the actor.
+func (d *simDriver) callerDelay() *time.Duration {
+	if d.inJob {
+		return &d.jobDelay
+	}
+	return &d.unusedDelay
 }
 
 // Actors lists the addresses of all actors in the order in which they were spawned.

@@ -51,6 +51,8 @@ type MemoryOptions struct {
 	// Latency returns the time of an operation on n bytes. The disk does not wait: TakeDelay
 	// returns the sum.
 	Latency func(op Op, path string, n int) time.Duration
+	// Budget limits the device. It needs Now.
+	Budget Budget
 	// Now is the clock for modification times; nil for zero times.
 	Now func() time.Time
 	// Trace is called after every operation. It may use the file system.
@@ -72,6 +74,7 @@ type MemoryFS struct {
 	// used is the size of all files that have a name.
 	used      int64
 	delay     time.Duration
+	device    device
 	openCount int
 	// peak is the highest openCount so far.
 	peak     int
@@ -312,6 +315,9 @@ func (m *MemoryFS) SyncDir(path string) error {
 	return m.do(OpSyncDir, path, func() error {
 		d, err := m.directory(path)
 		if err == nil {
+			if len(d.changes) > 0 {
+				m.writeMetadata(time.Time{})
+			}
 			d.sync()
 		}
 		return err

@@ -140,7 +140,7 @@ func (c *crash) file(f *file) *file {
 			left.truncate(f.live.size) // the new size is on disk and the data is not: zeros
 		}
 	}
-	return &file{durable: left, live: left.clone(), modified: f.modified}
+	return &file{durable: left, live: left.clone(), modified: f.modified, cache: pageCache{coldBelow: left.size}}
 }
 
 // applyTorn keeps the first few writes, and the first few sectors of the next one.

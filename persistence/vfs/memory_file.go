@@ -20,6 +20,7 @@ type file struct {
 	modified      time.Time
 	// allocated is where the space of allocateAhead ends. A truncation or a loss of power frees it.
 	allocated int64
+	cache     pageCache
 }
 
 // unsyncedWrite is an unsynced write, or a truncation to size at.
@@ -71,6 +72,8 @@ func (f *file) dropUnsynced() {
 
 func (f *file) truncate(size int64) {
 	f.allocated = 0
+	f.cache.dirty = min(f.cache.dirty, size)
+	f.cache.coldBelow = min(f.cache.coldBelow, size)
 	f.live.truncate(size)
 	f.addUnsynced(unsyncedWrite{at: size, truncate: true})
 }
@@ -123,6 +126,7 @@ func (f *memoryFile) Close() error {
 func (f *memoryFile) ReadAt(b []byte, at int64) (int, error) {
 	return f.do(OpRead, at, len(b), func(faultResult) (int, error) {
 		n := f.file.live.read(b, at)
+		f.fs.readFromDevice(f.file, at, n)
 		if n < len(b) {
 			return n, io.EOF
 		}
@@ -157,6 +161,7 @@ func (f *memoryFile) write(b []byte, at int64, v faultResult) (int, error) {
 	}
 	f.accountSize(max(f.file.diskBytes(), at+int64(len(b))))
 	f.file.live.write(b, at)
+	f.file.cache.dirty += int64(len(b))
 	if v.misdirect {
 		at = int64(v.random % uint64(f.file.live.size))
 	}
@@ -239,6 +244,7 @@ func (f *memoryFile) Sync() error {
 			return 0, syscall.ENOSPC
 		}
 		f.file.flush(len(f.file.unsynced))
+		f.fs.syncOnDevice(f.file)
 		return 0, nil
 	})
 	return err
