@@ -34,8 +34,10 @@ type Command struct {
 	// dir is entered anew for each job, since a deploy can replace it.
 	dir            string
 	stdout, stderr io.Writer
-	// running has each *os.Process as a key.
+	// running has the *os.Process for each process ID.
 	running sync.Map
+	// starting is held for reading until a new process is in running.
+	starting sync.RWMutex
 }
 
 // NewCommand checks that the program exists. Several runs write to the outputs at once.
@@ -48,6 +50,9 @@ func NewCommand(args []string, stdout, stderr io.Writer) (*Command, error) {
 	err = cmp.Or(err, c.Check(context.Background()))
 	if err != nil && strings.Contains(args[0], " ") {
 		err = fmt.Errorf("%w: write its arguments without quotes, or use sh -c", err)
+	}
+	if err == nil && os.Getpid() == 1 {
+		go c.adoptOrphans()
 	}
 	return c, err
 }
@@ -80,11 +85,10 @@ func (c *Command) Run(ctx context.Context, job Job) error {
 	}
 	cmd.Cancel = func() error { return signalGroup(cmd.Process, syscall.SIGTERM) }
 	cmd.WaitDelay = killDelay
-	if err := startGroup(cmd); err != nil {
+	if err := c.start(cmd); err != nil {
 		return cmp.Or(context.Cause(ctx), c.notStarted(ctx, err))
 	}
-	c.running.Store(cmd.Process, nil)
-	defer c.running.Delete(cmd.Process)
+	defer c.running.CompareAndDelete(cmd.Process.Pid, cmd.Process)
 	switch err := cmd.Wait(); {
 	case err == nil, errors.Is(err, exec.ErrWaitDelay): // a process in the background has the output
 		return nil
@@ -100,6 +104,16 @@ func (c *Command) Run(ctx context.Context, job Job) error {
 	}
 }
 
+func (c *Command) start(cmd *exec.Cmd) error {
+	c.starting.RLock()
+	defer c.starting.RUnlock()
+	if err := startGroup(cmd); err != nil {
+		return err
+	}
+	c.running.Store(cmd.Process.Pid, cmd.Process)
+	return nil
+}
+
 // notStarted ends the worker if the program exists and can never start.
 func (c *Command) notStarted(ctx context.Context, err error) error {
 	err = fmt.Errorf("%w: %w", errNotStarted, err)
@@ -111,7 +125,7 @@ func (c *Command) notStarted(ctx context.Context, err error) error {
 
 // Kill ends all running programs at once.
 func (c *Command) Kill() {
-	for process := range c.running.Range {
+	for _, process := range c.running.Range {
 		_ = signalGroup(process.(*os.Process), syscall.SIGKILL) // it may have ended
 	}
 }

@@ -46,12 +46,17 @@ func (j Job) checkSize() error {
 
 // fields describes the job in printable ASCII, for variables and HTTP headers.
 func (j Job) fields() map[string]string {
+	return map[string]string{"Id": j.ID(), "Key": escape(j.Key), "Headers": j.headerQuery(escape),
+		"Attempt": strconv.Itoa(j.Attempt), "Tombstone": strconv.FormatBool(j.Tombstone)}
+}
+
+// headerQuery returns the job's headers as the query of a URL.
+func (j Job) headerQuery(escape func(string) string) string {
 	var headers []string
 	for _, h := range j.Headers {
 		headers = append(headers, escape(h.Key)+"="+escape(string(h.Value)))
 	}
-	return map[string]string{"Id": j.ID(), "Key": escape(j.Key), "Headers": strings.Join(headers, "&"),
-		"Attempt": strconv.Itoa(j.Attempt), "Tombstone": strconv.FormatBool(j.Tombstone)}
+	return strings.Join(headers, "&")
 }
 
 // header returns the value of the last header with a name in any case; empty if there is none.
@@ -66,6 +71,20 @@ func (j Job) header(name string) string {
 
 // escape writes no plus sign, so that decoders of paths and of forms agree.
 func escape(s string) string { return strings.ReplaceAll(url.QueryEscape(s), "+", "%20") }
+
+// escapeSparingly escapes only the bytes that a decoder of queries would misread. Escaped in full,
+// JSON grows to twice its size.
+func escapeSparingly(s string) string {
+	var escaped []byte
+	for _, c := range []byte(s) {
+		if c <= ' ' || c > '~' || strings.IndexByte("%&=+;#", c) >= 0 {
+			escaped = fmt.Appendf(escaped, "%%%02X", c)
+		} else {
+			escaped = append(escaped, c)
+		}
+	}
+	return string(escaped)
+}
 
 // failure returns an error with the output that explains it.
 func failure(cause any, detail []byte) error {

@@ -7,8 +7,10 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"strconv"
 	"sync"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -26,6 +28,35 @@ func startGroup(cmd *exec.Cmd) error {
 }
 
 func signalGroup(leader *os.Process, s syscall.Signal) error { return syscall.Kill(-leader.Pid, s) }
+
+// adoptOrphans does the duty of process 1, which inherits the processes that jobs leave behind.
+// Each would stay a zombie, until the container can start no more. It never returns.
+func (c *Command) adoptOrphans() {
+	ended := make(chan os.Signal, 1)
+	signal.Notify(ended, syscall.SIGCHLD)
+	for range ended {
+		c.reapOrphans()
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+// reapOrphans collects the ended children that nobody waits for. A wait for any child would take
+// the exit code of a job, or of a program that the worker has started for its login.
+func (c *Command) reapOrphans() {
+	entries, _ := os.ReadDir("/proc") // without it the zombies stay
+	own, _ := unix.Getsid(0)
+	c.starting.Lock()
+	defer c.starting.Unlock()
+	for _, entry := range entries {
+		pid, err := strconv.Atoi(entry.Name())
+		if _, isJob := c.running.Load(pid); err != nil || isJob {
+			continue
+		}
+		if session, err := unix.Getsid(pid); err == nil && session != own {
+			_, _ = unix.Wait4(pid, nil, unix.WNOHANG, nil) // it may be another's child
+		}
+	}
+}
 
 // isBrokenPipe reports whether an output is a pipe or socket that has lost its reader.
 func isBrokenPipe(output io.Writer) bool {

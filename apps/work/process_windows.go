@@ -18,3 +18,6 @@ func signalGroup(leader *os.Process, _ syscall.Signal) error { return leader.Kil
 
 // isBrokenPipe cannot tell on Windows.
 func isBrokenPipe(io.Writer) bool { return false }
+
+// adoptOrphans has nothing to do, since Windows has no zombies.
+func (*Command) adoptOrphans() {}

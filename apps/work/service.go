@@ -21,16 +21,19 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk"
 )
 
 const (
 	// idleTimeout is below that of common servers, so none closes a connection under a new request.
 	idleTimeout = time.Second
-	// busyPause is how long a slot rests after a response of an overloaded service.
-	busyPause = time.Second
+	// gatewayPause is how long a slot rests after a gateway has got no response from the service.
+	gatewayPause = time.Second
 	// headerBytesMax limits the head of a response.
 	headerBytesMax = 1 << 20
+	// headerLineBytes is the lowest limit that common servers have for a header.
+	headerLineBytes = 8 << 10
 )
 
 // Service posts each job to a URL. It uses no proxy and follows no redirect.
@@ -109,15 +112,34 @@ func (s *Service) Run(ctx context.Context, job Job) error {
 	case response.StatusCode/100 == 2:
 		return nil
 	}
-	err = failure("HTTP "+response.Status, detail)
-	switch response.StatusCode {
-	case http.StatusBadRequest, http.StatusUnprocessableEntity:
+	err = errorOf(request, response, detail, time.Now())
+	isOfGateway := response.StatusCode == http.StatusBadGateway || response.StatusCode == http.StatusGatewayTimeout
+	if _, isBusy := errors.AsType[busyError](err); isOfGateway && !isBusy {
+		delay.For(ctx, gatewayPause)
+	}
+	return err
+}
+
+// errorOf returns the meaning of a response that is no success.
+func errorOf(request *http.Request, response *http.Response, detail []byte, now time.Time) error {
+	code, status := response.StatusCode, "HTTP "+response.Status
+	if to, err := url.Parse(response.Header.Get("Location")); err == nil && code/100 == 3 && to.String() != "" {
+		// Its user and query can be secrets, which do not belong in a dead letter.
+		status += fmt.Sprintf(" to %.200s", &url.URL{Scheme: to.Scheme, Host: to.Host, Path: to.Path})
+	}
+	if code == http.StatusRequestHeaderFieldsTooLarge {
+		status += fmt.Sprintf(" (Job-Headers has %s: raise the service's limit for headers)",
+			text.Bytes(len(request.Header.Get("Job-Headers"))))
+	}
+	err, retryAfter := failure(status, detail), delay.RetryAfter(response.Header, now)
+	switch {
+	case code == http.StatusBadRequest, code == http.StatusUnprocessableEntity:
 		return sdk.Final(err)
-	case http.StatusBadGateway:
-		err = fmt.Errorf("%w (%w)", err, errBroken)
-		fallthrough
-	case http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		delay.For(ctx, max(busyPause, delay.RetryAfter(response.Header, time.Now())))
+	case code/100 == 3, code == http.StatusInternalServerError:
+	case code == http.StatusTooManyRequests, code == http.StatusServiceUnavailable, retryAfter > 0:
+		return busyError{err, retryAfter, code == http.StatusServiceUnavailable && retryAfter == 0}
+	case code == http.StatusBadGateway:
+		return fmt.Errorf("%w (%w)", err, errBroken)
 	}
 	return err
 }
@@ -149,6 +171,9 @@ func headerOf(job Job) http.Header {
 	h := http.Header{"User-Agent": {"troupe"}, "Content-Type": {"application/octet-stream"}}
 	for name, value := range job.fields() {
 		h["Job-"+name] = []string{value}
+	}
+	if len(h.Get("Job-Headers")) > headerLineBytes {
+		h.Set("Job-Headers", job.headerQuery(escapeSparingly))
 	}
 	h["Idempotency-Key"] = h["Job-Id"]
 	// Frameworks parse a body only with this type, and some refuse it for a bare number or string.

@@ -50,9 +50,10 @@ func (s *suspects) noteResult(id string, result error) {
 	if len(s.breaks) >= suspectsMax {
 		clear(s.breaks)
 	}
+	_, isBusy := errors.AsType[busyError](result)
 	if errors.Is(result, errBroken) {
 		s.breaks[id]++
-	} else if !errors.Is(result, errNotStarted) {
+	} else if !isBusy && !errors.Is(result, errNotStarted) {
 		delete(s.breaks, id)
 	}
 }

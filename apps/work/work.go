@@ -2,15 +2,19 @@
 // share consumer. The SDK's worker fetches the jobs and renews their locks.
 //
 // A worker is in the share group only while its runner is available. So an outage uses up no
-// deliveries, and other workers get the jobs.
+// deliveries, and other workers get the jobs. Leaving the group ends no running job: the member
+// that has left renews their locks until they finish, while its successor takes new jobs.
 package work
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
@@ -42,7 +46,8 @@ const (
 type Outcome struct {
 	ID      string `json:"id"`
 	Attempt int    `json:"attempt"`
-	// Result is done, failed, rejected, or returned for a job that goes back without a failure.
+	// Result is done, failed, rejected, returned for a job that goes back without a failure, or busy
+	// for a job that the worker keeps because of the service's load.
 	Result  string  `json:"result"`
 	Error   string  `json:"error,omitempty"`
 	Seconds float64 `json:"seconds"`
@@ -57,28 +62,58 @@ type Worker struct {
 	Report func(Job, Outcome)
 	// Paused gets the cause when the worker stops taking jobs, and nil when it takes them.
 	Paused func(cause error)
+	// Slowed gets a response about the service's load now and then, while there are any.
+	Slowed func(cause error)
 
 	suspects *suspects
+	throttle *throttle
+	slowings delay.Quota
 	checking sync.Mutex
 }
+
+// membership is one stay in the share group.
+type membership struct {
+	// present ends when the member takes no more jobs, and running when its jobs must end.
+	present, running context.Context
+	leave            context.CancelCauseFunc
+	// stop keeps the worker from joining again.
+	stop context.CancelFunc
+}
+
+var errGraceOver = errors.New("the worker stops, and --grace is over")
 
 // Run works until ctx ends and the running jobs have finished.
 func (w *Worker) Run(ctx context.Context) error {
 	w.suspects = newSuspects(w.Queue.Parallel)
+	w.throttle = newThrottle(w.Queue.Parallel)
 	queue := *w.Queue
 	queue.Timeout = 0
-	for cause := w.check(ctx); w.awaitRunner(ctx, cause); {
-		membership, leave := context.WithCancelCause(ctx)
-		err := queue.Work(membership, func(ctx context.Context, r sdk.Record[[]byte]) error {
-			return w.handle(ctx, membership, leave, Job{r, w.Name})
-		})
-		leave(nil)
-		cause = context.Cause(membership)
-		if err != nil {
+	queue.Grace = math.MaxInt64
+	running, endJobs := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer endJobs(nil)
+	taking, stop := context.WithCancel(ctx)
+	defer stop()
+	context.AfterFunc(taking, func() {
+		delay.For(running, w.Queue.Grace)
+		endJobs(errGraceOver)
+	})
+	var members errgroup.Group
+	for cause := w.check(taking); w.awaitRunner(taking, cause); {
+		m := membership{running: running, stop: stop}
+		m.present, m.leave = context.WithCancelCause(taking)
+		members.Go(func() error {
+			err := queue.Work(m.present, func(locked context.Context, r sdk.Record[[]byte]) error {
+				return w.handle(locked, m, Job{r, w.Name})
+			})
+			if err != nil {
+				stop()
+			}
 			return err
-		}
+		})
+		<-m.present.Done()
+		cause = context.Cause(m.present)
 	}
-	return nil
+	return members.Wait()
 }
 
 func (w *Worker) check(ctx context.Context) error {
@@ -105,36 +140,95 @@ func (w *Worker) awaitRunner(ctx context.Context, cause error) bool {
 	return true
 }
 
-// handle runs a job, and leaves the group if the runner has become unavailable.
-func (w *Worker) handle(ctx, membership context.Context, leave context.CancelCauseFunc, job Job) error {
-	id := job.ID()
-	done, err := w.suspects.admit(membership, id)
-	if err != nil {
-		return err
+// handle runs a job, and runs it again for as long as the service refuses it because of its load.
+// The job stays in this worker meanwhile, because Kafka counts each delivery as an attempt.
+func (w *Worker) handle(locked context.Context, m membership, job Job) error {
+	running, endRun := withEndOf(locked, m.running)
+	defer endRun()
+	waiting, endWait := withEndOf(m.present, locked)
+	defer endWait()
+	var turn turn
+	for id := job.ID(); ; {
+		done, err := w.suspects.admit(waiting, id)
+		if err != nil {
+			return err
+		}
+		if err := w.throttle.await(waiting, &turn); err != nil {
+			done(errNotStarted)
+			return err
+		}
+		began := time.Now()
+		err = w.runInTime(running, job)
+		outcome := Outcome{ID: id, Attempt: job.Attempt, Seconds: time.Since(began).Seconds()}
+		isSingledOut := w.throttle.noteResult(&turn, err)
+		if err != nil {
+			outcome.Error = err.Error()
+		}
+		outcome.Result = resultOf(err, running.Err() != nil, isSingledOut)
+		w.react(m, outcome.Result, err)
+		done(err)
+		w.Report(job, outcome)
+		if outcome.Result == resultReturned {
+			return interruption{err}
+		}
+		if outcome.Result != resultBusy {
+			return err
+		}
+		if busy, _ := errors.AsType[busyError](err); isSingledOut {
+			delay.For(waiting, max(busy.retryAfter, busyBackoff.Max))
+		}
 	}
-	began := time.Now()
-	err = w.runInTime(ctx, job)
-	outcome := Outcome{ID: id, Attempt: job.Attempt, Result: "done", Seconds: time.Since(began).Seconds()}
-	if err != nil {
-		outcome.Error = err.Error()
+}
+
+// withEndOf returns a context that also ends with another one.
+func withEndOf(parent, other context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(parent)
+	stop := context.AfterFunc(other, func() { cancel(context.Cause(other)) })
+	return ctx, func() {
+		stop()
+		cancel(nil)
 	}
-	switch {
+}
+
+// The values of Outcome.Result.
+const (
+	resultDone     = "done"
+	resultFailed   = "failed"
+	resultRejected = "rejected"
+	resultReturned = "returned"
+	resultBusy     = "busy"
+)
+
+// resultOf decides what a run means for its job. isCut is set after a stop or a lost lock.
+func resultOf(err error, isCut, isSingledOut bool) string {
+	switch busy, isBusy := errors.AsType[busyError](err); {
 	case err == nil:
-	case fault.IsOneOf(err, errNotStarted, errOutputClosed):
-		outcome.Result = "returned"
-		leave(err)
-		err = interruption{err}
-	case ctx.Err() != nil:
-		outcome.Result = "returned"
+		return resultDone
+	case isCut, fault.IsOneOf(err, errNotStarted, errOutputClosed):
+		return resultReturned
+	case isBusy && !(busy.mayBeFailure && isSingledOut):
+		return resultBusy
 	case fault.VerdictOf(err).Final:
-		outcome.Result = "rejected"
-	default:
-		outcome.Result = "failed"
-		w.leaveIfUnavailable(membership, leave)
+		return resultRejected
 	}
-	done(err)
-	w.Report(job, outcome)
-	return err
+	return resultFailed
+}
+
+// react stops the worker, or leaves the group, if a run shows that no job can run.
+func (w *Worker) react(m membership, result string, err error) {
+	switch {
+	case fault.VerdictOf(err).Stop:
+		m.stop()
+	case errors.Is(err, errNotStarted):
+		m.leave(err)
+	case result == resultBusy:
+		if _, isDue := w.slowings.Take(1, repeatInterval); isDue {
+			w.Slowed(err)
+		}
+		fallthrough
+	case result == resultFailed:
+		w.leaveIfUnavailable(m)
+	}
 }
 
 func (w *Worker) runInTime(ctx context.Context, job Job) error {
@@ -149,13 +243,13 @@ func (w *Worker) runInTime(ctx context.Context, job Job) error {
 	return w.Runner.Run(ctx, job)
 }
 
-func (w *Worker) leaveIfUnavailable(membership context.Context, leave context.CancelCauseFunc) {
+func (w *Worker) leaveIfUnavailable(m membership) {
 	if !w.checking.TryLock() {
 		return
 	}
 	defer w.checking.Unlock()
-	if err := w.check(membership); err != nil {
-		leave(err)
+	if err := w.check(m.present); err != nil {
+		m.leave(err)
 	}
 }
 

@@ -156,12 +156,12 @@ func (b *clusterAddress) withClient(ctx context.Context, do func(*kgo.Client) er
 }
 
 // connectSDK returns a client of the SDK for brokers that have answered.
-func (b *clusterAddress) connectSDK(ctx context.Context, address string) (*sdk.Client, error) {
+func (b *clusterAddress) connectSDK(ctx context.Context, address string, options ...kgo.Opt) (*sdk.Client, error) {
 	configured, err := b.configured()
 	if err != nil {
 		return nil, err
 	}
-	return sdk.Connect(ctx, address, append(ssl.KafkaOptions(configured, nil), kgo.ClientID("troupe"))...)
+	return sdk.Connect(ctx, address, append(ssl.KafkaOptions(configured, options), kgo.ClientID("troupe"))...)
 }
 
 // withAdmin calls do with an admin client of the cluster.

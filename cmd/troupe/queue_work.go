@@ -40,7 +40,8 @@ func newQueueWork() *cobra.Command {
 65 rejects it, and any other has it retried. The variables JOB_ID, JOB_ATTEMPT, JOB_KEY and JOB_HEADERS describe it.
 
 With --url, post each job to a service instead. Status 2xx finishes the job, 400 and 422 reject it, and any other has
-it retried. No jobs are taken while the service is unreachable.
+it retried. 429 and 503 slow the worker down, and cost the job no attempt. No jobs are taken while the service is
+unreachable.
 
 A dead letter has the end of the standard error, or the beginning of the response. A job can run more than once. The
 jobs of a key run in order if the queue has share.key.order.enable=true. With --json, each run is one line of the
@@ -68,13 +69,14 @@ func (s *queueWorkFlags) run(c *cobra.Command, args []string) error {
 	w, report := &work.Worker{Name: args[0], Runner: runner}, &jobReporter{c: c, asJSON: s.json, queue: args[0]}
 	w.Report = report.outcome
 	w.Paused = report.pause
+	w.Slowed = func(cause error) { printEscaped(c.ErrOrStderr(), "troupe: slowing down for the service: %v\n", cause) }
 	return s.withClient(c.Context(), func(probe *kgo.Client) error {
 		settings, err := s.findQueue(c.Context(), probe, w.Name)
 		if err != nil {
 			return err
 		}
 		report.mustWarnOfKeys = settings != nil && settings["share.key.order.enable"] != "true"
-		client, err := s.connectSDK(c.Context(), seedsOf(probe))
+		client, err := s.connectSDK(c.Context(), seedsOf(probe), kgo.WithLogger(new(work.Log)))
 		if err != nil {
 			return err
 		}

@@ -37,28 +37,32 @@ func (q *queue) serve(handle func(w http.ResponseWriter, r *http.Request, body s
 func TestStatusDecides(t *testing.T) {
 	t.Parallel()
 	q := newQueue(t, quickRetries...)
-	q.sendValues("200", "202", "302", "400", "422", "429", "500")
+	q.sendValues("200", "202", "302", "400", "422", "429", "500", "503")
 	var mu sync.Mutex
 	calls, ids := map[string]int{}, map[string]time.Time{}
 	q.work("--url", q.serve(func(w http.ResponseWriter, r *http.Request, body string) {
 		mu.Lock()
 		defer mu.Unlock()
 		id := r.Header.Get("Idempotency-Key")
-		if body == "429" && time.Since(ids[id]) < 2*time.Second {
+		isLoad := body == "429" || body == "503"
+		if isLoad && time.Since(ids[id]) < 2*time.Second {
 			t.Error("Retry-After is not obeyed")
 		}
 		calls[body]++
 		ids[id] = time.Now()
 		status, _ := strconv.Atoi(body)
-		w.Header().Set("Location", "/login")
+		if isLoad && calls[body] > 2 { // as often as a job may fail
+			return
+		}
+		w.Header().Set("Location", "/login?token=secret")
 		w.Header().Set("Retry-After", "2")
 		http.Error(w, "because", status)
 	}))
-	q.awaitEnd(map[string]string{"302": "HTTP 302", "400": "Bad Request: because",
-		"422": "422", "429": "429", "500": "500"})
+	q.awaitEnd(map[string]string{"302": "HTTP 302 Found to /login: because", "400": "Bad Request: because",
+		"422": "422", "500": "500"})
 	mu.Lock()
 	defer mu.Unlock()
-	q.equal(fmt.Sprint(len(ids), calls), "7 map[200:1 202:1 302:2 400:1 422:1 429:2 500:2]")
+	q.equal(fmt.Sprint(len(ids), calls), "8 map[200:1 202:1 302:2 400:1 422:1 429:3 500:2 503:3]")
 }
 
 func TestRequestHeaders(t *testing.T) {
