@@ -15,7 +15,6 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/fetch"
-	"github.com/troupe-broker/troupe/internal/client/txn"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
@@ -36,12 +35,17 @@ type RedriveOptions struct {
 	// IgnoreBadTimes returns jobs whose delivery time was unreadable or too distant without that
 	// time, so they run at once. Otherwise the letter of an unreadable time gets an Err.
 	IgnoreBadTimes bool
+	// ReplaceNewer returns a letter to a compacted topic even if its key has a newer value there.
+	ReplaceNewer bool
 	// Since and Until select the letters that were written from Since on, and before Until.
 	Since, Until time.Time
 	// DryRun writes nothing.
 	DryRun bool
 	// Report is called for each selected letter, after the commit that has returned it.
 	Report func(Letter)
+	// Skipped is called in place of Report for each letter that is Repeated or Superseded. Later
+	// calls pass over these letters.
+	Skipped func(Letter)
 	// Withheld is called for each cancelled or purged job that stays because Reason is empty.
 	Withheld func(Letter)
 	// Note is called with a sentence about records that stay, such as those without headers.
@@ -66,6 +70,10 @@ type Letter struct {
 	HandlerError string
 	// Addressed is set if other share groups skip the returned job. Consumer groups still get it.
 	Addressed bool
+	// Repeated is set if another letter stands for the same record.
+	Repeated bool
+	// Superseded is set if the record's key has a newer value in its compacted topic.
+	Superseded bool
 	// Err is set if the letter cannot be returned. Later calls try it again.
 	Err error
 
@@ -82,10 +90,13 @@ type Letter struct {
 // NAME.redrive, which is also their transactional ID. Letters that the options leave out stay for
 // later calls. Of two calls at the same time, one ends with ErrFenced.
 //
-// A consumer group's letters can be those of this package, of Spring or of Kafka Connect.
+// A record with several letters is returned once, while their topic still has the letter that has
+// returned it. A record is not returned to a compacted topic that has a newer value of its key.
+//
+// A consumer group's letters can be from this package, Spring, Kafka Streams or Kafka Connect.
 //
 // The letters of a share group are those that the broker has written. If one has no copy of its
-// record, that is read from its topic. A record with two letters close together is returned once.
+// record, that is read from its topic.
 func (c *Client) Redrive(ctx context.Context, group string, options RedriveOptions) (returned int, err error) {
 	if group == "" {
 		return 0, errors.New("the group has no name")
@@ -135,8 +146,9 @@ type redrive struct {
 	returned   int
 	// addresses is set if jobs can return to their share group alone.
 	addresses bool
-	// leavesKinds: the present partition may have letters that stay because of their kind.
-	leavesKinds bool
+	// failed and newest belong to the present round.
+	failed failedRecords
+	newest map[TopicPartition]*newestValues
 }
 
 // name returns the name of the group that keeps the place.
@@ -169,16 +181,23 @@ func (r *redrive) run(ctx context.Context) error {
 			return err
 		}
 	}
+	var partitions []*letterPartition
 	for _, end := range ends.Offsets().Sorted() {
 		start, _ := starts.Lookup(end.Topic, end.Partition)
 		if start.Offset >= end.At {
 			continue
 		}
-		if err := r.returnPartition(ctx, end.Topic, end.Partition, start.Offset, end.At); err != nil {
-			return fmt.Errorf("%s/%d: %w", end.Topic, end.Partition, err)
+		p := &letterPartition{start: start.Offset, end: end.At}
+		p.place = redrivePlace{topic: end.Topic, partition: end.Partition}
+		if err := r.openPartition(ctx, p); err != nil {
+			return p.explain(err)
 		}
+		partitions = append(partitions, p)
 	}
-	return nil
+	for hasMore := true; hasMore && err == nil; {
+		hasMore, err = r.runRound(ctx, partitions)
+	}
+	return err
 }
 
 // countPartitions returns 0 for a topic that does not exist.
@@ -207,59 +226,15 @@ func (r *redrive) fencePredecessor(ctx context.Context) error {
 	return producer.Connect(ctx)
 }
 
-// redriveChunk limits one transaction.
-var redriveChunk = volume{records: 1000, bytes: 4 << 20}
-
-// returnPartition returns the letters of a partition between two offsets.
-func (r *redrive) returnPartition(ctx context.Context, topic string, partition int32, start, end int64) error {
-	place, err := r.loadPlace(ctx, topic, partition)
-	if err != nil {
-		return err
+// openPartition loads the place of a partition whose letters lie between two offsets.
+func (r *redrive) openPartition(ctx context.Context, p *letterPartition) (err error) {
+	p.place, err = r.loadPlace(ctx, p.place.topic, p.place.partition)
+	if err == nil {
+		err = r.checkPlace(ctx, &p.place, p.start, p.end)
 	}
-	var letters []returning
-	var size volume
-	var recent recentLetters
-	if err := r.checkPlace(ctx, &place, start, end); err != nil {
-		return err
-	}
-	first := r.resume(&place, start)
-	span := letterSpan{end: first}
-	commit := func(next int64) error {
-		err := r.returnLetters(ctx, &place, letters, next)
-		letters, size = nil, volume{}
-		return err
-	}
-	err = r.client.scan(ctx, topic, partition, first, end, func(from *kgo.Record) error {
-		place.newest = max(place.newest, from.Timestamp.UnixMilli())
-		headers := r.ownHeaders(from)
-		if headers == nil {
-			return nil
-		}
-		span = letterSpan{span.end, from.Offset + 1}
-		letter := headers.describe(from)
-		if place.covers(letter) || !r.selects(&letter) {
-			return nil
-		}
-		record, err := r.restore(ctx, headers, from, &letter)
-		if err != nil {
-			return err
-		}
-		if r.isOfShareGroup && letter.Err == nil && recent.repeats(from, &letter) {
-			place.left.set(span, false)
-			return nil
-		}
-		isFull := !size.fits(volume{records: 1}, redriveChunk)
-		if len(letters) > 0 && (isFull || r.isLarge(record) || r.isLarge(letters[0].record)) {
-			err = commit(from.Offset)
-		}
-		letters = append(letters, returning{letter, record, span})
-		size.add(payloadSize(cmp.Or(record, from)))
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	return commit(end)
+	p.next = r.resume(&p.place, p.start)
+	p.span.end = p.next
+	return err
 }
 
 // resume returns the first offset to read in a partition whose log begins at start.
@@ -271,7 +246,7 @@ func (r *redrive) resume(place *redrivePlace, start int64) int64 {
 	}
 	start = max(start, place.offset)
 	first := max(start, place.resumption(filter))
-	r.leavesKinds = first > start
+	place.leavesKinds = first > start
 	if len(place.left) > 0 {
 		return min(first, place.left[0])
 	}
@@ -279,12 +254,12 @@ func (r *redrive) resume(place *redrivePlace, start int64) int64 {
 }
 
 // selects reports whether a letter is to be returned, or to be reported with its Err.
-func (r *redrive) selects(letter *Letter) bool {
+func (r *redrive) selects(place *redrivePlace, letter *Letter) bool {
 	skipped := kindOf(*letter) & r.filter.Skips
 	if skipped == 0 {
 		return r.filter.matches(*letter)
 	}
-	r.leavesKinds = true
+	place.leavesKinds = true
 	if !r.filter.withAllKinds().matches(*letter) {
 		return false
 	}
@@ -296,85 +271,4 @@ func (r *redrive) selects(letter *Letter) bool {
 	}
 	letter.Err = errUnreadableTime
 	return true
-}
-
-// returning is a letter and its record, which is nil if the letter has an Err.
-type returning struct {
-	Letter
-	record *kgo.Record
-	// span ends with the letter, and has no other letter of the group.
-	span letterSpan
-}
-
-// returnLetters writes the records of letters, and moves the place to next. If a broker refuses one
-// of them, only that letter stays.
-func (r *redrive) returnLetters(ctx context.Context, place *redrivePlace, letters []returning, next int64) error {
-	for search := txn.NewSearch(len(letters)); !search.Done(); {
-		from, to := search.Range()
-		end := next
-		if to < len(letters) {
-			end = letters[to].LetterOffset
-		}
-		err := r.commitLetters(ctx, place, letters[from:to], end)
-		if err != nil && (errors.Is(err, ErrOutcomeUnknown) || !fault.Refused(err)) {
-			return err
-		}
-		if search.Report(err != nil) {
-			letters[from].Err = err
-			place.left.set(letters[from].span, true)
-		} else if err != nil {
-			continue
-		}
-		if r.options.Report != nil {
-			for _, l := range letters[from:to] {
-				r.options.Report(l.Letter)
-			}
-		}
-	}
-	return nil
-}
-
-// commitLetters writes the records of letters and moves the place to next, in one transaction.
-func (r *redrive) commitLetters(ctx context.Context, place *redrivePlace, letters []returning, next int64) error {
-	var records []*kgo.Record
-	for _, l := range letters {
-		if l.record != nil {
-			records = append(records, new(*l.record))
-		} else if r.filter.matches(l.Letter) { // otherwise this pass does not cover it
-			place.left.set(l.span, true)
-		}
-	}
-	if len(records) > 0 && !r.options.DryRun {
-		if err := r.suitPool(ctx, records[0]); err != nil {
-			return err
-		}
-		filter := r.filter
-		if !r.leavesKinds {
-			filter = filter.withAllKinds()
-		}
-		moved := place.after(filter, next)
-		for _, l := range letters {
-			if l.record != nil {
-				moved.left.set(l.span, false)
-			}
-		}
-		err := r.client.transact(ctx, r.pool, func(tx context.Context) error { return r.client.addAll(tx, records) },
-			func(ctx context.Context, p *txnProducer) error { return r.movePlace(ctx, p, *place, moved) })
-		if err != nil {
-			return err
-		}
-		*place = moved
-		place.stored = storedPlace{moved.offset, moved.metadata()}
-	}
-	r.returned += len(records)
-	return nil
-}
-
-// addAll puts records into the transaction of a context.
-func (c *Client) addAll(tx context.Context, records []*kgo.Record) error {
-	sink, err := c.sinkOf(tx)
-	for i := 0; err == nil && i < len(records); i++ {
-		err = sink.add(tx, records[i])
-	}
-	return err
 }

@@ -99,7 +99,7 @@ func (r *redrive) findSpringTopics(ctx context.Context) (topics []string, err er
 }
 
 // ownHeaders returns the kind of a letter of the group, and nil for any other record. A letter of
-// Spring or Connect that names no owner counts for every group.
+// another framework that names no owner counts for every group.
 func (r *redrive) ownHeaders(from *kgo.Record) *letterHeaders {
 	h, wanted := headersOf(from), r.group
 	switch name, isOfSink := strings.CutPrefix(r.group, "connect-"); {
@@ -114,12 +114,12 @@ func (r *redrive) ownHeaders(from *kgo.Record) *letterHeaders {
 		return nil
 	case h == connectLetterHeaders:
 		wanted = cmp.Or(r.options.Connector, name)
-		if r.filter.Since != 0 || r.filter.Until != 0 {
-			r.note("a dead letter of Kafka Connect has the time of its record, not of its failure")
-		}
+	}
+	if hasOldTime := h == connectLetterHeaders || h == streamsLetterHeaders; hasOldTime && r.filter.hasTimes() {
+		r.note("a dead letter of Kafka Connect or Kafka Streams has the time of its record, not of its failure")
 	}
 	owner := lastHeader(from, h.group...)
-	isForeign := h.isSpring || h == connectLetterHeaders
+	isForeign := h != groupLetterHeaders && h != shareLetterHeaders
 	if owner == wanted || (isForeign && owner == "") {
 		return h
 	}

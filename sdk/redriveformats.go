@@ -40,9 +40,14 @@ var (
 		partition: "__connect.errors.partition", offset: "__connect.errors.offset",
 		group: []string{"__connect.errors.connector.name"}, reason: []string{"__connect.errors.exception.class.name"},
 		detail: []string{"__connect.errors.exception.message"}, trace: "__connect.errors.exception.stacktrace"}
+	// streamsLetterHeaders name no application (KIP-1034).
+	streamsLetterHeaders = &letterHeaders{prefixes: []string{"__streams.errors."}, topic: "__streams.errors.topic",
+		partition: "__streams.errors.partition", offset: "__streams.errors.offset",
+		reason: []string{"__streams.errors.exception"}, detail: []string{"__streams.errors.message"},
+		trace: "__streams.errors.stacktrace"}
 
 	// consumerLetterHeaders ends with Spring's error handler, retry topics and Cloud Stream.
-	consumerLetterHeaders = []*letterHeaders{groupLetterHeaders, connectLetterHeaders,
+	consumerLetterHeaders = []*letterHeaders{groupLetterHeaders, connectLetterHeaders, streamsLetterHeaders,
 		springLetterHeaders("kafka_dlt-"), springLetterHeaders("kafka_"), springLetterHeaders("x-")}
 )
 

@@ -29,6 +29,7 @@ func (r *redrive) openPool() {
 	versions := kversion.Stable()
 	// Later versions depend on features of the cluster.
 	versions.SetMaxKeyVersion(int16(kmsg.TxnOffsetCommit), 3)
+	versions.SetMaxKeyVersion(int16(kmsg.EndTxn), 4)
 	options := []kgo.Opt{kgo.MaxVersions(versions), kgo.ProducerBatchMaxBytesFn(r.batchLimit),
 		kgo.BrokerMaxWriteBytes(requestBytesMax), kgo.MaxBufferedBytes(0),
 		kgo.WithLogger(nil)} // franz-go would log the abort after a refusal as a fatal error

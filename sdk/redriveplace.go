@@ -56,6 +56,8 @@ func (f letterFilter) isIn(text string) bool {
 	return strings.Contains(text, string(f.Reason))
 }
 
+func (f letterFilter) hasTimes() bool { return f.Since != 0 || f.Until != 0 }
+
 func (f letterFilter) withAllKinds() letterFilter {
 	f.Skips = 0
 	return f
@@ -85,6 +87,8 @@ type redrivePlace struct {
 	newest  int64
 	// stored is what the group has now.
 	stored storedPlace
+	// leavesKinds is set if this call may pass letters that stay because of their kind.
+	leavesKinds bool
 }
 
 type storedPlace struct {
@@ -110,6 +114,18 @@ func (p redrivePlace) resumption(filter letterFilter) (offset int64) {
 		}
 	}
 	return offset
+}
+
+// reach returns the offset after the last letter that may have been returned or left.
+func (p redrivePlace) reach() int64 {
+	reach := p.offset
+	for _, pass := range p.passes {
+		reach = max(reach, pass.End)
+	}
+	if len(p.left) > 0 {
+		reach = max(reach, p.left[len(p.left)-1])
+	}
+	return reach
 }
 
 // covers reports whether a letter was returned.

@@ -13,21 +13,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/fetch"
 	"github.com/troupe-broker/troupe/internal/client/partitioner"
 )
 
 // A redrive makes the record that it returns from the letter, or reads it from its topic.
 
-// restore returns the record of a letter. It returns nil if it has set the letter's Err.
+// checkTarget sets the Err of a letter that names a topic to which it may not return. The right to
+// write dead letters must not become the right to write any topic.
+func (r *redrive) checkTarget(l *foundLetter) {
+	if l.Err == nil && !r.mayReturn(l.from, l.Topic) {
+		l.Err = fmt.Errorf("the group has no offsets for %s: wait for its first commit there", l.Topic)
+	}
+}
+
+// restore returns the record of a letter, which keeps no batch in memory. It returns nil if it has
+// set the letter's Err.
 func (r *redrive) restore(ctx context.Context, h *letterHeaders, from *kgo.Record, letter *Letter) (
 	*kgo.Record, error) {
-	// The right to write dead letters must not become the right to write any topic.
-	if letter.Err == nil && !r.mayReturn(from, letter.Topic) {
-		letter.Err = fmt.Errorf("the group has no offsets for %s: wait for its first commit there", letter.Topic)
-	}
-	if letter.Err != nil {
-		return nil, nil
-	}
 	partitions, err := r.learnTopic(ctx, letter.Topic)
 	if err != nil {
 		return nil, err
@@ -37,13 +40,15 @@ func (r *redrive) restore(ctx context.Context, h *letterHeaders, from *kgo.Recor
 		recordOf = r.shareRecord
 	} else if h.isSpring {
 		recordOf = r.springRecord
+	} else if h == streamsLetterHeaders {
+		recordOf = r.streamsRecord
 	}
 	from, err = recordOf(ctx, from, letter)
 	if from == nil {
 		return nil, err
 	}
-	record := &kgo.Record{Topic: letter.Topic, Key: from.Key, Value: from.Value,
-		Headers: h.others(from, letter.Topic)}
+	record := fetch.Clone(&kgo.Record{Topic: letter.Topic, Key: from.Key, Value: from.Value,
+		Headers: h.others(from, letter.Topic)})
 	if r.options.IgnoreBadTimes && hasBadTime(letter) {
 		record.Headers = slices.DeleteFunc(record.Headers, isTimeHeader)
 	}
@@ -66,6 +71,26 @@ func (r *redrive) groupRecord(ctx context.Context, from *kgo.Record, letter *Let
 		return found, err
 	}
 	letter.Err = errors.New("it was shortened, and its topic no longer has the whole record")
+	return nil, nil
+}
+
+// streamsRecord returns the record of a letter of Kafka Streams: the original if it still exists,
+// since processors can change the headers. A letter lacks its content if the record came out of a
+// store's cache, and must not return as a tombstone then. It returns nil if it has set the Err.
+func (r *redrive) streamsRecord(ctx context.Context, from *kgo.Record, letter *Letter) (*kgo.Record, error) {
+	original, err := r.source(ctx, letter)
+	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return nil, err
+	}
+	switch isEmpty := from.Key == nil && from.Value == nil; {
+	case original != nil && bytes.Equal(original.Key, from.Key) && bytes.Equal(original.Value, from.Value),
+		original != nil && isEmpty && original.Timestamp.Equal(from.Timestamp):
+		letter.Key = string(original.Key)
+		return original, nil
+	case !isEmpty:
+		return from, nil
+	}
+	letter.Err = errors.New("it has no copy of its record, and the record is gone or may not be read")
 	return nil, nil
 }
 
@@ -98,7 +123,17 @@ func (r *redrive) learnTopic(ctx context.Context, topic string) (int, error) {
 	r.partitions[topic] = partitions
 	const name = "max.message.bytes"
 	// Without the right to read it, the client's own limit applies.
-	settings, _ := topicSettings(ctx, r.client.producer, topic, name, "cleanup.policy")
+	var settings map[string]string
+	err = r.client.persist(ctx, func(ctx context.Context) (err error) {
+		settings, err = topicSettings(ctx, r.client.producer, topic, name, "cleanup.policy")
+		return err
+	})
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		r.note("without DESCRIBE_CONFIGS on %s it is unknown whether the topic is compacted, "+
+			"so its records return even if their keys have newer values", topic)
+	} else if err != nil {
+		return 0, fmt.Errorf("%s: %w", topic, err)
+	}
 	r.compacted[topic] = strings.Contains(settings["cleanup.policy"], "compact")
 	if limit, err := strconv.ParseInt(settings[name], 10, 32); err == nil {
 		r.limits.Store(topic, int32(limit))

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -101,45 +100,4 @@ func hasCopy(letter *kgo.Record) bool {
 
 func uuidText(id [16]byte) string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
-}
-
-// recentLetters finds the letters that a broker has written twice, after a failure. The second
-// follows soon, so it remembers only two generations of recentLettersMax.
-type recentLetters struct {
-	seed maphash.Seed
-	// newer and older have the ids of the records' topics. An empty one matches any.
-	newer, older map[letterIdentity]string
-}
-
-const recentLettersMax = 20_000
-
-// letterIdentity has a hash of key and value too, since a topic can be created again.
-type letterIdentity struct {
-	topic     string
-	partition int32
-	offset    int64
-	key       uint64
-	value     uint64
-}
-
-// repeats notes a letter, and reports whether a recent one has the same record.
-func (l *recentLetters) repeats(from *kgo.Record, letter *Letter) bool {
-	if l.newer == nil {
-		l.seed = maphash.MakeSeed()
-	}
-	if l.newer == nil || len(l.newer) >= recentLettersMax {
-		l.older = l.newer
-		l.newer = map[letterIdentity]string{}
-	}
-	id := letterIdentity{letter.Topic, letter.Partition, letter.Offset,
-		maphash.Bytes(l.seed, from.Key), maphash.Bytes(l.seed, from.Value)}
-	was, seen := l.newer[id]
-	if !seen {
-		was, seen = l.older[id]
-	}
-	topicID := lastHeader(from, protocol.DeadTopicIDHeader)
-	l.newer[id] = cmp.Or(topicID, was)
-	// Letters without a copy have both found their record in the topic, which a restore can give
-	// another id between them.
-	return seen && (was == topicID || was == "" || topicID == "" || !hasCopy(from))
 }

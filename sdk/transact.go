@@ -136,7 +136,8 @@ func (tx *clientTransaction) commit() error {
 	tx.turn <- struct{}{}
 	defer func() { <-tx.turn }()
 	tx.ended = true
-	if err := tx.failure(); err != nil || len(tx.held) == 0 && tx.producer == nil {
+	isEmpty := len(tx.held) == 0 && tx.producer == nil && tx.last == nil
+	if err := tx.failure(); err != nil || isEmpty {
 		return err
 	}
 	return tx.attempt(func(ctx context.Context) error {

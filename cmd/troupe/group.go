@@ -111,10 +111,16 @@ func (r groupRow) lagText() string {
 
 func newGroupDelete() *cobra.Command {
 	var b clusterAddress
+	var force bool
 	c := &cobra.Command{
 		Use: "delete GROUP...", Short: "Delete groups without members, with their committed offsets", Args: cobra.MinimumNArgs(1),
 		Example: "  troupe group delete billing",
 		RunE: connected(b.withAdmin, func(c *cobra.Command, a *kadm.Client, names []string) error {
+			for _, name := range names {
+				if err := protectRedrive(c, a, name, force); err != nil {
+					return err
+				}
+			}
 			deleted, err := a.DeleteGroups(c.Context(), names...)
 			if err != nil {
 				return err
@@ -129,6 +135,7 @@ func newGroupDelete() *cobra.Command {
 		}),
 	}
 	b.flag(c)
+	c.Flags().BoolVar(&force, "force", false, forceRedriveHelp)
 	return c
 }
 

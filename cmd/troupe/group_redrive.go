@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/deadletter"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/sdk"
@@ -24,7 +26,8 @@ type redriveFlags struct {
 
 const redriveHelp = `Only dead letters that exist when the command starts are redriven. None is redriven twice, even after an interruption: the offsets
 of the group GROUP.redrive track the progress. Records that a filter excludes remain for a later run. Nothing is deleted from the
-dead-letter topic.
+dead-letter topic. A record with several dead letters returns once. In a compacted topic, a dead letter is skipped for
+good if its key has a newer value, unless --replace-newer is given.
 
 A time is a timestamp like 2026-11-20T12:00:00Z, or how long ago, like 1h30m.`
 
@@ -32,8 +35,8 @@ func newGroupRedrive() *cobra.Command {
 	var s redriveFlags
 	return s.command(&cobra.Command{
 		Short: "Send a group's dead letters back to their original topics",
-		Long: `Return the dead letters of the Go client, Spring or Kafka Connect to the partitions that they came from, as
-new records. The group can keep running. Other groups that read these topics receive the records again too.
+		Long: `Return the dead letters of the Go client, Spring, Kafka Streams or Kafka Connect to the partitions that they
+came from, as new records. The group can keep running. Other groups of these topics receive the records again too.
 
 ` + redriveHelp,
 		Example: `  troupe group redrive billing --dry-run
@@ -75,6 +78,7 @@ func (s *redriveFlags) command(c *cobra.Command, usual string) *cobra.Command {
 	}
 	f.StringVar(&s.since, "since", "", "only dead letters from this `time` on")
 	f.StringVar(&s.until, "until", "", "only dead letters before this `time`")
+	f.BoolVar(&s.options.ReplaceNewer, "replace-newer", false, "in a compacted topic, return records whose keys have newer values too")
 	f.BoolVar(&s.options.DryRun, "dry-run", false, "show what would be redriven, without writing anything")
 	return c
 }
@@ -98,13 +102,14 @@ func (s *redriveFlags) run(c *cobra.Command, address, group string) error {
 			s.printf(c.ErrOrStderr(), "%d letters so far\n", result.Letters)
 		}
 	}
+	s.options.Skipped = result.addSkipped
 	s.options.Withheld = func(sdk.Letter) { result.Withheld++ }
 	s.options.Note = func(note string) { printEscaped(c.ErrOrStderr(), "note: %s\n", note) }
 	_, err = client.Redrive(c.Context(), group, s.options)
 	if errors.Is(err, sdk.ErrFenced) {
 		err = fmt.Errorf("another redrive of %s has begun, and returns the other letters", group)
 	}
-	if err != nil && result.Letters == 0 {
+	if err != nil && result.Letters+result.Superseded == 0 {
 		return err
 	}
 	if result.Failed > 0 {
@@ -123,6 +128,9 @@ type redriveResult struct {
 	Reasons []*reasonRow `json:"reasons"`
 	// Withheld counts the cancelled and purged jobs that were left out.
 	Withheld int `json:"withheld,omitempty"`
+	// Repeated and Superseded count the letters that were skipped.
+	Repeated   int `json:"repeated,omitempty"`
+	Superseded int `json:"superseded,omitempty"`
 	// distant counts the Letters whose delivery time was too distant.
 	distant int
 	// addressed counts the Letters that other share groups skip.
@@ -140,6 +148,14 @@ type reasonRow struct {
 
 // reasonsMax is the number of rows after which further reasons share a row.
 const reasonsMax = 20
+
+func (r *redriveResult) addSkipped(letter sdk.Letter) {
+	if letter.Repeated {
+		r.Repeated++
+	} else {
+		r.Superseded++
+	}
+}
 
 func (r *redriveResult) add(letter sdk.Letter) {
 	if letter.Err != nil {
@@ -171,12 +187,22 @@ func (r *redriveResult) add(letter sdk.Letter) {
 
 func (s *redriveFlags) show(c *cobra.Command, result redriveResult) error {
 	out := c.OutOrStdout()
+	skipped, remedy := "skipped", ""
+	if result.DryRun {
+		skipped, remedy = "would be skipped", "; --replace-newer returns them too"
+	}
+	if result.Superseded > 0 {
+		defer s.printf(out, "%d %s, because their keys have newer values%s\n", result.Superseded, skipped, remedy)
+	}
+	if result.Repeated > 0 {
+		defer s.printf(out, "%d %s, because their records have other dead letters\n", result.Repeated, skipped)
+	}
 	if result.Withheld > 0 {
 		defer s.printf(out, "%s left out; use --reason cancelled or --reason purged to return such jobs\n",
 			text.Plural(result.Withheld, "cancelled or purged job"))
 	}
 	if result.Letters == 0 {
-		if result.Failed == 0 && result.Withheld == 0 {
+		if result.Failed+result.Withheld+result.Superseded == 0 {
 			s.printf(out, "%s has no dead letters to return\n", result.Group)
 		}
 		return s.printJSON(out, result)
@@ -204,4 +230,13 @@ func (s *redriveFlags) show(c *cobra.Command, result redriveResult) error {
 			"raise that, or use --ignore-bad-times to run such jobs at once\n", text.Plural(result.distant, "job"))
 	}
 	return err
+}
+
+const forceRedriveHelp = "also for GROUP.redrive, although its dead letters can then be redriven again"
+
+func protectRedrive(c *cobra.Command, a *kadm.Client, group string, force bool) error {
+	if err := deadletter.ProtectProgress(c.Context(), a, group); err != nil && !force {
+		return fmt.Errorf("%w: add --force if you want that", err)
+	}
+	return nil
 }

@@ -1,12 +1,10 @@
 package admin
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -171,16 +169,10 @@ func (c *collector) readQueued(ctx context.Context, all []QueuedRecord, clipByte
 // copyRecord returns a record that keeps no batch in memory.
 func copyRecord(r *kgo.Record, clipBytes int) *kgo.Record {
 	out := *r
-	out.Headers = nil
 	if clipBytes > 0 {
 		out.Key = out.Key[:min(len(out.Key), clipBytes)]
 		out.Value = out.Value[:min(len(out.Value), clipBytes)]
-	} else {
-		for _, h := range r.Headers {
-			out.Headers = append(out.Headers, kgo.RecordHeader{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)})
-		}
+		out.Headers = nil
 	}
-	out.Key = bytes.Clone(out.Key)
-	out.Value = bytes.Clone(out.Value)
-	return &out
+	return fetch.Clone(&out)
 }

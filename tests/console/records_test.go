@@ -210,8 +210,10 @@ func recordsProduceForm(t *testing.T, n *node) {
 }
 
 func recordsRedrive(t *testing.T, n *node) {
+	amount := 11
 	letter := func(reason string) *kgo.Record {
-		r := kgo.StringRecord(`{"amount":12}`)
+		amount++
+		r := kgo.StringRecord(fmt.Sprintf(`{"amount":%d}`, amount))
 		for _, h := range [][2]string{{"reason", reason}, {"group", browser.Hostile}, {"topic", "pay"}, {"partition", "0"}, {"offset", "0"}} {
 			r.Headers = append(r.Headers, kgo.RecordHeader{Key: "dead-letter-" + h[0], Value: []byte(h[1])})
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/console/lag"
 	"github.com/troupe-broker/troupe/apps/console/web"
+	"github.com/troupe-broker/troupe/internal/client/deadletter"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
@@ -39,8 +40,20 @@ func (g group) committed() string {
 	return string(basis)
 }
 
-func planDelete(r *web.Request) (*web.Change, error) {
+// loadForDeletion refuses the group of a redrive.
+func loadForDeletion(r *web.Request) (group, error) {
 	g, err := loadForChange(r, kmsg.ACLOperationDelete)
+	if err != nil {
+		return g, err
+	}
+	if err := deadletter.ProtectProgress(r.Context(), r.Kadm(), g.Name); err != nil {
+		return g, web.Errorf(http.StatusConflict, "The group %v. 'troupe group delete --force' deletes it anyway.", err)
+	}
+	return g, nil
+}
+
+func planDelete(r *web.Request) (*web.Change, error) {
+	g, err := loadForDeletion(r)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +80,7 @@ func planDelete(r *web.Request) (*web.Change, error) {
 }
 
 func planOffsetDeletion(r *web.Request) (*web.Change, error) {
-	g, err := loadForChange(r, kmsg.ACLOperationDelete)
+	g, err := loadForDeletion(r)
 	if err != nil {
 		return nil, err
 	}

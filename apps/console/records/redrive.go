@@ -138,7 +138,7 @@ func (s *section) planRedrive(r *web.Request) (*web.Change, error) {
 		amount = "at least " + amount
 	case err != nil:
 		return nil, err
-	case counted.returned == 0 && counted.failure != nil:
+	case counted.returned == 0 && counted.failures() != "":
 		return nil, web.Invalid("%s", counted.failures())
 	case counted.returned == 0:
 		return nil, web.Errorf(http.StatusNotFound, "The group has no such dead letters, or all have been returned.")
@@ -199,6 +199,11 @@ func (s *section) redrive(ctx context.Context, user *web.User, group string, opt
 		}
 		counted.add(letter)
 	}
+	options.Skipped = func(letter sdk.Letter) {
+		if letter.Superseded {
+			counted.superseded++
+		}
+	}
 	_, err = client.Redrive(ctx, group, options)
 	if errors.Is(err, sdk.ErrFenced) {
 		err = web.Errorf(http.StatusConflict, "Another redrive of the group has begun, and returns the other letters.")
@@ -208,7 +213,7 @@ func (s *section) redrive(ctx context.Context, user *web.User, group string, opt
 
 // letters counts the letters of a redrive.
 type letters struct {
-	returned, failed int
+	returned, failed, superseded int
 	// failure is why the first of the failed ones cannot be returned.
 	failure error
 	reasons []*reasonCount
@@ -249,12 +254,15 @@ func (l *letters) add(letter sdk.Letter) {
 	l.reasons[at].count++
 }
 
-// failures returns a sentence about the letters that stay, or nothing.
-func (l *letters) failures() string {
-	if l.failed == 0 {
-		return ""
+// failures returns sentences about the letters that stay, or nothing.
+func (l *letters) failures() (sentences string) {
+	if l.failed > 0 {
+		sentences = fmt.Sprintf("%s cannot be returned, the first at %v. ", text.Plural(l.failed, "letter"), l.failure)
 	}
-	return fmt.Sprintf("%s cannot be returned, the first at %v. ", text.Plural(l.failed, "letter"), l.failure)
+	if l.superseded > 0 {
+		sentences += fmt.Sprintf("The redrive skips %s whose keys have newer values. ", text.Plural(l.superseded, "letter"))
+	}
+	return sentences
 }
 
 func (l *letters) blocks(r *web.Request) []web.Block {
@@ -267,7 +275,7 @@ func (l *letters) blocks(r *web.Request) []web.Block {
 		web.Column[*reasonCount]{Name: "Letters", Numeric: true, Cell: func(c *reasonCount) web.Cell {
 			return web.Count(c.count)
 		}})}
-	if l.failed > 0 {
+	if l.failures() != "" {
 		blocks = append(blocks, web.Notice{Tone: web.Warning, Text: l.failures()})
 	}
 	return blocks

@@ -1,12 +1,14 @@
 package fetch
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -56,6 +58,18 @@ func (p *Picker) At(ctx context.Context, topic string, partition int32, offset i
 		return nil, nil
 	}
 	return p.batch[at], nil
+}
+
+// Clone returns a record that keeps no batch in memory.
+func Clone(r *kgo.Record) *kgo.Record {
+	clone := *r
+	clone.Key = bytes.Clone(r.Key)
+	clone.Value = bytes.Clone(r.Value)
+	clone.Headers = slices.Clone(r.Headers)
+	for i, h := range r.Headers {
+		clone.Headers[i] = kgo.RecordHeader{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)}
+	}
+	return &clone
 }
 
 // TopicID returns the id of the topic in which At has last looked.

@@ -84,6 +84,18 @@ func (p *Producer) commitOffsets(ctx context.Context, as Member, offsets []Offse
 	return offsetsError(offsets, response)
 }
 
+// CommitOffsetsAlone commits a transaction that has offsets and no records, which Commit would
+// leave open. Commit must still follow, and ends it in the client. The client must be limited to
+// version 4 of EndTxn, since later versions raise the epoch.
+func (p *Producer) CommitOffsetsAlone(ctx context.Context) error {
+	request := &kmsg.EndTxnRequest{TransactionalID: p.config.ID, ProducerID: p.id, ProducerEpoch: p.epoch, Commit: true}
+	response, err := request.RequestWith(ctx, p.kafka)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(response.ErrorCode)
+}
+
 // DeniedError names a topic whose offsets cannot be committed, since that takes the right to read.
 type DeniedError struct{ Topic string }
 
