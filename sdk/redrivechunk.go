@@ -100,7 +100,8 @@ func (r *redrive) prepareAhead(ctx context.Context, letters []returning) error {
 		sorted[i] = &letters[i]
 	}
 	slices.SortStableFunc(sorted, func(a, b *returning) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition),
+			cmp.Compare(a.Offset, b.Offset))
 	})
 	room := 4 * redriveChunk.bytes
 	for i := 0; i < len(sorted) && room > 0; i++ {

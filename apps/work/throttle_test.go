@@ -105,11 +105,11 @@ func TestLoadFailsNoJob(t *testing.T) {
 		// least is the time that the service needs for all jobs.
 		least time.Duration
 	}{
-		"rate":                {func() runnerFunc { return rateLimited(time.Second, time.Second) }, jobs * time.Second},
-		"rate without a time": {func() runnerFunc { return rateLimited(time.Second, 0) }, jobs * time.Second},
-		"slots":               {func() runnerFunc { return withSlots(3) }, jobs / 3 * time.Second},
-		"wrong time":          {func() runnerFunc { return rateLimited(2*time.Second, time.Second) }, 2 * jobs * time.Second},
-		"outage":              {outage, time.Hour},
+		"rate":       {func() runnerFunc { return rateLimited(time.Second, time.Second) }, jobs * time.Second},
+		"no time":    {func() runnerFunc { return rateLimited(time.Second, 0) }, jobs * time.Second},
+		"slots":      {func() runnerFunc { return withSlots(3) }, jobs / 3 * time.Second},
+		"wrong time": {func() runnerFunc { return rateLimited(2*time.Second, time.Second) }, 10 * time.Minute},
+		"outage":     {outage, time.Hour},
 	} {
 		for _, parallel := range []int{4, 16} {
 			for _, workers := range []int{1, 3} {
@@ -171,7 +171,8 @@ func TestJobThatIsAlwaysRefusedDoesNotStopTheOthers(t *testing.T) {
 				time.Sleep(10 * time.Millisecond)
 				return nil
 			})
-			if failed := got.results[resultFailed]; (failed == 0) != isRateLimit || failed+got.results[resultDone] != jobs {
+			failed := got.results[resultFailed]
+			if (failed == 0) != isRateLimit || failed+got.results[resultDone] != jobs {
 				t.Errorf("with a rate limit %v: %v", isRateLimit, got.results)
 			}
 		})

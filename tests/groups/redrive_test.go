@@ -58,10 +58,9 @@ func TestRedriveOfJavaStreams(t *testing.T) {
 	if err != nil || !strings.Contains(string(out), "1 returned") || !strings.Contains(string(out), "1 skipped") {
 		t.Fatalf("%v: %s", err, out)
 	}
-	records := b.ReadAll(t, "prices", 1)
-	again := records[len(records)-1]
-	got := fmt.Sprintf("%d %s %s %s", len(records), again.Key, again.Value, again.Headers)
-	if got != "2 tea 3,cheap,dear [{trace 7}]" {
-		t.Error(got)
+	out, err = broker.Command(t, "consume", "prices", "--from", "1", "--until-end", "-f", "%k %v %h;",
+		"-b", b.Addr).CombinedOutput()
+	if string(out) != "tea 3,cheap,dear trace=7;" {
+		t.Errorf("%v: %s", err, out)
 	}
 }

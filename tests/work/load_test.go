@@ -100,9 +100,10 @@ func TestRateLimitReloadsAndLongRequestsCostNoJob(t *testing.T) {
 	q.work(append(flags, "--url", "http://"+addresses[0])...)
 	for reload := 1; reload <= reloads; reload++ {
 		wait.Until(t, patience, "progress", func() bool { return service.done() >= reload*jobs/(reloads+3) })
-		pauses := strings.Count(q.read("log"), "taking no jobs")
+		pauses := func() int { return strings.Count(q.read("log"), "taking no jobs") }
+		before := pauses()
 		q.must(listener.Close())
-		wait.Until(t, patience, "a pause", func() bool { return strings.Count(q.read("log"), "taking no jobs") > pauses })
+		wait.Until(t, patience, "a pause", func() bool { return pauses() > before })
 		listener = q.listen(addresses[0], service)
 	}
 	q.awaitEnd(nil)
