@@ -3,7 +3,6 @@
 package groups
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
