@@ -289,6 +289,7 @@ func (s *Stream) updateConfig(c stage.Context) {
 		return
 	}
 	if config.Same(&next, &s.replica.definition) {
+		s.advance(c) // a pause of the retention may end sooner now
 		return
 	}
 	if !s.active {
@@ -330,7 +331,7 @@ func (s *Stream) expire(c stage.Context) {
 		s.alarm.set(c, now.Add(deposedCheck), &timerFired{})
 		return
 	}
-	removed, last := s.index.content.Expired(now)
+	removed, last := s.index.content.Expired(now, s.replica.leadership.Config.RetentionPauseEnd())
 	s.removed(c, removed)
 	if v := s.view(c); s.publisher.PublishMarkers(&v, last) {
 		s.flush(c)
@@ -368,7 +369,7 @@ func (s *Stream) advance(c stage.Context) {
 
 // due is when expire has something to do next; zero: never.
 func (s *Stream) due(now time.Time) time.Time {
-	due := s.index.content.Due()
+	due := s.index.content.Due(s.replica.leadership.Config.RetentionPauseEnd())
 	earliest := func(t time.Time) {
 		if !t.IsZero() && (due.IsZero() || t.Before(due)) {
 			due = t

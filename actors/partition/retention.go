@@ -32,10 +32,10 @@ const readByteCost = time.Nanosecond
 
 // topicRetention returns what the topic's configuration keeps. Nothing above the high watermark is
 // deleted.
-func topicRetention(t *setting.Topic, committed int64) log.Retention {
+func topicRetention(t *setting.Topic, committed int64, now time.Time) log.Retention {
 	r := log.Retention{Age: -1, Bytes: -1, Below: committed}
-	if t.CleanupDelete && t.RetentionMillis >= 0 {
-		r.Age = millisDuration(t.RetentionMillis)
+	if age := t.MaxAgeMillis(now); age >= 0 {
+		r.Age = millisDuration(age)
 	}
 	if t.CleanupDelete {
 		r.Bytes = t.RetentionBytes
@@ -45,8 +45,8 @@ func topicRetention(t *setting.Topic, committed int64) log.Retention {
 
 // diskRetention returns what the disk keeps. Of a tiered partition it deletes only uploaded
 // records.
-func diskRetention(l *message.Leadership, committed int64) log.Retention {
-	r, remote := topicRetention(&l.Config, committed), &l.Config.Remote
+func diskRetention(l *message.Leadership, committed int64, now time.Time) log.Retention {
+	r, remote := topicRetention(&l.Config, committed, now), &l.Config.Remote
 	if remote.Copy || l.Tier.HasRecords() {
 		r.Below = min(committed, l.Tier.OrZero().End)
 	}
@@ -78,7 +78,11 @@ func (r *retention) setSweepDue(c stage.Context, l localLog) {
 		r.sweepDue = time.Time{}
 		return
 	}
-	due, expires, err := l.NextDeletion(topicRetention(&l.leadership.Config, l.End()).Age)
+	if end := l.leadership.Config.RetentionPauseEnd(); c.Now().Before(end) {
+		r.sweepDue = end
+		return
+	}
+	due, expires, err := l.NextDeletion(topicRetention(&l.leadership.Config, l.End(), c.Now()).Age)
 	r.sweepDue = due
 	if err == nil && !expires {
 		r.sweepDue = c.Now().Add(timerDelayMax)
@@ -138,7 +142,7 @@ func (p *Partition) sweep(c stage.Context) (done bool) {
 		return true
 	}
 	before := l.Start()
-	old := diskRetention(l.leadership, removable)
+	old := diskRetention(l.leadership, removable, c.Now())
 	old.Below = min(old.Below, p.holding.all().KeptFrom())
 	if p.repairs.needsTier(l) {
 		old.Bytes = 0 // readers then get the uploaded records from the store

@@ -160,7 +160,7 @@ func (t *tiering) nextExpiry(l tierLog, now time.Time) *message.ExpireTier {
 	if !due {
 		return nil
 	}
-	if age := config.RetentionMillis; age >= 0 && tier.OldestMillis < now.UnixMilli()-age {
+	if age := config.MaxAgeMillis(now); age >= 0 && tier.OldestMillis < now.UnixMilli()-age {
 		m.BeforeMillis = now.UnixMilli() - age
 	}
 	// A record that is in both tiers counts once.

@@ -48,11 +48,12 @@ const (
 type retentionLimits struct {
 	deletes       bool
 	millis, bytes int64
+	pausedUntil   int64
 }
 
 func (p *partition) retentionLimits() retentionLimits {
 	t := p.image.TopicConfig(p.image.TopicByID(p.id.Topic), p.layers)
-	return retentionLimits{t.CleanupDelete, t.RetentionMillis, t.RetentionBytes}
+	return retentionLimits{t.CleanupDelete, t.RetentionMillis, t.RetentionBytes, t.RetentionPausedUntil}
 }
 
 func (r *removals) add(c stage.Context, p *partition, m *message.PermitRemoval) {

@@ -56,7 +56,9 @@ type RestoreOptions struct {
 	Skip    []Part
 	// AddAccess lets a run that is not the first add users and rules.
 	AddAccess bool
-	DryRun    bool
+	// AllowExpiry lets retention delete old records at once, instead of after a pause.
+	AllowExpiry bool
+	DryRun      bool
 	// Parallel is the number of partitions that are copied at once; 0: 8.
 	Parallel int
 	// Patience is how long the cluster or the store may fail a request; 0: 2 minutes.
@@ -90,6 +92,8 @@ type RestoredTopic struct {
 	ReplicationFactor int16  `json:"replication_factor"`
 	Bytes             int64  `json:"bytes"`
 	Method            Method `json:"method"`
+	// RetentionPauseMillis is how long it keeps old records after it has opened.
+	RetentionPauseMillis int64 `json:"retention_pause_ms,omitempty"`
 	// Error is why the topic stays closed to clients.
 	Error string `json:"error,omitempty"`
 }
@@ -235,6 +239,11 @@ func (r *restoration) begin(ctx context.Context, targets []*target, validateOnly
 
 // finish opens the topics that are not damaged.
 func (r *restoration) finish(ctx context.Context, targets []*target) error {
+	for _, t := range targets {
+		if t.pause > 0 { // it begins now, since the copy may have taken longer
+			t.Configs[protocol.RetentionPausedUntil] = protocol.PauseEnd(time.Now().Add(t.pause))
+		}
+	}
 	err := r.decide(ctx, targets, func(all *restoring.Topics) restoring.Query { return restoring.Query{Finish: all} })
 	for _, t := range targets {
 		t.isOpen.Store(err == nil && t.isWhole())

@@ -190,7 +190,8 @@ func TestWhatARestoreLosesAtOnceIsNamed(t *testing.T) {
 		{stream(`"allow_msg_ttl":true`), fresh, "own TTL"},
 		{map[string]string{"retention.bytes": "9"}, fresh, "--config retention.bytes=-1"},
 	} {
-		got := losses("t", c.configs, defaults, c.has)
+		e := expiryOf("t", c.configs, defaults, c.has)
+		got := append(e.byAge, e.warnings...)
 		if len(got) != min(len(c.want), 1) || !strings.Contains(strings.Join(got, ""), c.want) {
 			t.Errorf("%+v gives %q", c, got)
 		}

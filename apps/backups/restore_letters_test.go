@@ -50,7 +50,7 @@ func TestTheRetentionWarningNamesQueues(t *testing.T) {
 	old.create(CreateOptions{})
 	h := startAnother(t)
 	for limit, want := range map[string]string{
-		"retention.ms":    "of jobs, which deletes its records once they are finished by workers:",
+		"retention.ms":    "of jobs, which deletes its records once they are finished by workers; that begins",
 		"retention.bytes": "unfinished jobs of workers become dead letters",
 	} {
 		done := h.restore(old.store, RestoreOptions{DryRun: true, Configs: map[string]string{limit: "1"}})

@@ -21,7 +21,7 @@ import (
 )
 
 // planRetention keeps the cluster's defaults from deleting what those of the backup's cluster kept.
-// It warns of a topic that deletes records at once anyway.
+// A topic with old records gets a pause of its retention. If it cannot, the restore stops here.
 func (r *restoration) planRetention(ctx context.Context, a additions) error {
 	was, is := r.catalog.Retention, r.cluster.Retention
 	// A default that the restore adds is the one that the backup's cluster had.
@@ -58,14 +58,15 @@ func (r *restoration) planRetention(ctx context.Context, a additions) error {
 			return err
 		}
 	}
-	warnings := make([][]string, len(targets))
-	err := inParallel(ctx, len(targets), r.Parallel, func(_ context.Context, _, i int) error {
-		c, err := r.measure(targets[i], time.Now())
-		warnings[i] = losses(targets[i].Name, targets[i].Configs, is, c)
+	all := make([]contents, len(targets))
+	err := inParallel(ctx, len(targets), r.Parallel, func(_ context.Context, _, i int) (err error) {
+		all[i], err = r.measure(targets[i], time.Now())
 		return err
 	})
-	r.result.Warnings = append(r.result.Warnings, slices.Concat(warnings...)...)
-	return err
+	if err != nil {
+		return err
+	}
+	return r.planExpiry(targets, all, is)
 }
 
 // keepStreamMessages removes the max_age of a stream if --config asks for keeping all records. The
@@ -142,46 +143,6 @@ func (r *restoration) measure(t *target, now time.Time) (c contents, err error) 
 		c.bytes = max(c.bytes, p.tier().Bytes)
 	}
 	return c, nil
-}
-
-// losses returns a warning for each limit by which a topic deletes restored records at once.
-func losses(topic string, configs map[string]string, defaults backup.Retention, c contents) (warnings []string) {
-	if c.bytes == 0 {
-		return nil
-	}
-	warn := func(loss, setting string) {
-		warnings = append(warnings, fmt.Sprintf("%s: to keep them, restore it with --config %s=-1, after deleting it if it exists", loss, setting))
-	}
-	warnOfAge := func(limit string, millis int64) {
-		queues := unfinishedJobs(c.queues, limit == "retention")
-		switch {
-		case c.age.Milliseconds() > millis:
-			warn(fmt.Sprintf("the backup is older than the %s of %s, which deletes its records", limit, topic)+queues,
-				"retention.ms")
-		case c.oldest.Milliseconds() > millis:
-			warn(fmt.Sprintf("some records are older than the %s of %s, which deletes them", limit, topic)+queues,
-				"retention.ms")
-		}
-	}
-	stream := streamOf(configs)
-	if stream.MaxAge > 0 {
-		warnOfAge("max_age", stream.MaxAge.Milliseconds())
-	}
-	if stream.AllowsTTL {
-		warnings = append(warnings, fmt.Sprintf("the stream %s deletes the messages whose own TTL has passed: to read them, "+
-			"restore it with --topic %[1]s=NEW", topic))
-	}
-	if !strings.Contains(cmp.Or(configs["cleanup.policy"], defaults.Policy), "delete") {
-		return warnings
-	}
-	if millis := limitOf(configs, "retention.ms", defaults.Millis); millis >= 0 {
-		warnOfAge("retention", millis)
-	}
-	if bytes := limitOf(configs, "retention.bytes", defaults.Bytes); bytes >= 0 && c.bytes > bytes {
-		warn(fmt.Sprintf("%s has more than its retention.bytes, and can delete its oldest records", topic)+
-			unfinishedJobs(c.queues, false), "retention.bytes")
-	}
-	return warnings
 }
 
 // setsDefault reports whether a setting for all brokers is added.

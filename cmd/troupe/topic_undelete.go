@@ -29,7 +29,7 @@ func newTopicUndelete() *cobra.Command {
 		Use: "undelete NAME...", Short: "Bring deleted topics back", Args: cobra.MinimumNArgs(1),
 		Long: `Bring deleted topics back with their records, settings, committed offsets, queue state and NATS consumers.
 
-It never replaces a topic. Retention applies again at once, and --dry-run shows what that will delete.`,
+It never replaces a topic. Old records stay for up to a day, and --dry-run shows what retention then deletes.`,
 		Example: "  troupe topic undelete orders\n  troupe topic undelete orders --as orders-old -c retention.ms=-1",
 		RunE: func(c *cobra.Command, names []string) error {
 			if err := u.parse(names); err != nil {
@@ -48,7 +48,7 @@ It never replaces a topic. Retention applies again at once, and --dry-run shows 
 	f.StringVar(&u.skip, "skip", "", "`rules`: allow a name that the ACLs protect less than the former name")
 	f.BoolVar(&u.options.Force, "force", false, "undelete although consumers of a later topic of that name are running")
 	f.BoolVar(&u.options.DryRun, "dry-run", false, "show what would return, and change nothing")
-	f.BoolVarP(&u.yes, "yes", "y", false, "do not ask if retention will delete records")
+	f.BoolVarP(&u.yes, "yes", "y", false, "undelete even if retention will delete records at once")
 	return c
 }
 
@@ -72,7 +72,7 @@ func (u *topicUndeletion) run(c *cobra.Command, a *admin.Client, names []string)
 	all := []admin.Undeleted{}
 	err := reportEach(c, names, func(name string) error {
 		if !u.isConfirmed(c, a, name) {
-			return errors.New("it stays deleted: to keep all records, add --config retention.ms=-1")
+			return errors.New("it stays deleted: to keep all records, add --config retention.ms=-1, or else --yes")
 		}
 		back, err := a.UndeleteTopic(c.Context(), name, u.options)
 		if err != nil {
@@ -90,15 +90,20 @@ func (u *topicUndeletion) run(c *cobra.Command, a *admin.Client, names []string)
 	return err
 }
 
-// isConfirmed asks at a terminal if retention will delete records of the topic.
+// isConfirmed asks at a terminal if retention will delete records at once. Elsewhere it only stops
+// for records that expire by their age.
 func (u *topicUndeletion) isConfirmed(c *cobra.Command, a *admin.Client, name string) bool {
-	if u.yes || u.options.DryRun || !printsToTerminal(c) {
+	if u.yes || u.options.DryRun {
 		return true
 	}
 	options := u.options
 	options.DryRun = true
 	preview, _ := a.UndeleteTopic(c.Context(), name, options) // the undelete itself reports an error
-	return preview.Expired <= 0 || confirmed(c, "On its return, "+preview.ExpiredText()+". Undelete "+name+"?")
+	if !printsToTerminal(c) {
+		return !preview.NeedsPause
+	}
+	return preview.Expired <= 0 || !preview.KeptUntil.IsZero() ||
+		confirmed(c, "On its return, "+preview.ExpiredText()+". Undelete "+name+"?")
 }
 
 func printUndeleted(c *cobra.Command, u admin.Undeleted, isDryRun bool) {

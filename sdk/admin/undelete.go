@@ -3,9 +3,13 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/protocol"
@@ -17,7 +21,8 @@ type UndeleteOptions struct {
 	ID string
 	// As is a new name. The topic's origin.topics then has the former name.
 	As string
-	// Settings may change retention.ms, retention.bytes and cleanup.policy before they apply.
+	// Settings may change retention.ms, retention.bytes, retention.paused.until and cleanup.policy
+	// before they apply.
 	Settings map[string]string
 	// SkipRules allows a new name that the ACLs protect less than the former name.
 	SkipRules bool
@@ -33,23 +38,36 @@ type Undeleted struct {
 	Name  string       `json:"name"`
 	Topic DeletedTopic `json:"topic"`
 	// Expired counts the offsets that are beyond the topic's retention; -1 if that is unknown.
-	Expired  int64    `json:"expired_records"`
-	Warnings []string `json:"warnings"`
+	Expired int64 `json:"expired_records"`
+	// KeptUntil is the end of the pause in which no record is deleted for its age; zero without one.
+	KeptUntil time.Time `json:"kept_until,omitzero"`
+	// NeedsPause is set if old records expire at once, because the cluster is below feature level 7.
+	NeedsPause bool     `json:"needs_pause,omitempty"`
+	Warnings   []string `json:"warnings"`
 }
 
 // ExpiredText returns a clause on what retention will delete; empty if that is nothing.
 func (u Undeleted) ExpiredText() string {
 	switch {
 	case u.Expired < 0:
-		return "not all partitions answer, so it is unknown what retention will delete"
+		return "not all partitions answer, so it is unknown what retention will delete" + u.pauseText()
 	case u.Expired == 0:
 		return ""
 	}
-	return fmt.Sprintf("retention will delete %s of %s", text.Count(u.Expired), text.Plural(u.Topic.Records, "record"))
+	return fmt.Sprintf("retention will delete %s of %s", text.Count(u.Expired), text.Plural(u.Topic.Records, "record")) +
+		u.pauseText()
+}
+
+func (u Undeleted) pauseText() string {
+	if u.KeptUntil.IsZero() {
+		return ""
+	}
+	return ", but none for its age before " + protocol.PauseEnd(u.KeptUntil)
 }
 
 // UndeleteTopic brings a deleted topic back with its records, settings, committed offsets, queue
-// state and NATS consumers. It copies nothing, and needs ALTER on the cluster.
+// state and NATS consumers. It copies nothing, and needs ALTER on the cluster. If records are near
+// the topic's limit of age or beyond it, retention pauses for up to a day.
 //
 // It never replaces a topic: the error is then kerr.TopicAlreadyExists. It also has the errors of
 // [Client.FindDeletedTopic], and [ErrGroupHasMembers] where [UndeleteOptions.Force] is needed.
@@ -68,13 +86,41 @@ func (c *Client) UndeleteTopic(ctx context.Context, name string, options Undelet
 	if err != nil {
 		return Undeleted{}, err
 	}
-	u := Undeleted{Name: q.Name, Topic: t, Expired: countExpired(ctx, c, t, reply)}
+	u := Undeleted{Name: q.Name, Topic: t, Expired: countExpired(ctx, c, t, reply, 0)}
+	if err := u.planPause(ctx, c, &q, reply); err != nil {
+		return Undeleted{}, err
+	}
 	if !options.DryRun {
 		q.DryRun = false
 		reply, err = askQuorum(ctx, c, protocol.DeletedQuery{Undelete: &q})
 	}
 	u.Warnings = append(warnings, reply.Warnings...)
 	return u, err
+}
+
+// planPause adds retention.paused.until to a dry run that has passed, if records would expire
+// before that time.
+func (u *Undeleted) planPause(ctx context.Context, c *Client, q *protocol.Undelete, limits protocol.DeletedReply) error {
+	limits.RetentionBytes = -1
+	pause := protocol.RetentionPause(q.Name, limits.RetentionMillis)
+	if _, isChosen := q.Settings[protocol.RetentionPausedUntil]; isChosen || pause == 0 ||
+		countExpired(ctx, c, u.Topic, limits, pause) == 0 {
+		return nil
+	}
+	end, paused := time.Now().Add(pause).Truncate(time.Second), *q
+	paused.Settings = map[string]string{protocol.RetentionPausedUntil: protocol.PauseEnd(end)}
+	maps.Copy(paused.Settings, q.Settings)
+	_, err := askQuorum(ctx, c, protocol.DeletedQuery{Undelete: &paused})
+	switch {
+	case err == nil:
+		*q = paused
+		u.KeptUntil = end.UTC()
+	case errors.Is(err, kerr.InvalidConfig), errors.Is(err, kerr.PolicyViolation): // of 0.6.0, and of a held level
+		u.NeedsPause = countExpired(ctx, c, u.Topic, limits, 0) > 0
+	default:
+		return err
+	}
+	return nil
 }
 
 // checkConsumers looks for groups that are running on the name under which a topic returns. Most
@@ -116,11 +162,12 @@ func subscribedGroups(ctx context.Context, c *Client, topic string) (names []str
 	return names, err
 }
 
-// countExpired returns Undeleted.Expired for the limits in a reply.
-func countExpired(ctx context.Context, c *Client, t DeletedTopic, limits protocol.DeletedReply) int64 {
+// countExpired returns Undeleted.Expired for the limits in a reply, after some time from now.
+func countExpired(ctx context.Context, c *Client, t DeletedTopic, limits protocol.DeletedReply,
+	after time.Duration) int64 {
 	q := protocol.DeletedFilter{Name: t.Name}
 	if limits.RetentionMillis >= 0 {
-		q.Since = max(time.Now().UnixMilli()-limits.RetentionMillis, 0)
+		q.Since = max(time.Now().Add(after).UnixMilli()-limits.RetentionMillis, 0)
 	} else if limits.RetentionBytes < 0 {
 		return 0
 	}

@@ -29,7 +29,8 @@ func whyUndeletable(topic string, own image.Overrides) string {
 // keepProtection adds a topic's protective settings to the overrides that stay when a request
 // replaces all. Only a request that names such a setting changes it.
 func keepProtection(own, kept image.Overrides) image.Overrides {
-	for _, name := range []string{protocol.DeletionProtection, protocol.OriginTopics, setting.PartitionsFixed} {
+	for _, name := range []string{protocol.DeletionProtection, protocol.OriginTopics, setting.PartitionsFixed,
+		protocol.RetentionPausedUntil} {
 		if value, has := own[name]; has {
 			kept = kept.With(name, &value)
 		}

@@ -112,7 +112,7 @@ func (u undeletion) checkName() message.Problem {
 
 // undeleteSettings are the settings that can change in an undelete, because they would delete
 // records before an operator could change them.
-var undeleteSettings = []string{"cleanup.policy", "retention.bytes", "retention.ms"}
+var undeleteSettings = []string{"cleanup.policy", "retention.bytes", "retention.ms", protocol.RetentionPausedUntil}
 
 // settings returns the overrides with which the topic returns.
 func (u undeletion) settings(own image.Overrides) (image.Overrides, message.Problem) {

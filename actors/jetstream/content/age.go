@@ -126,8 +126,8 @@ func (c *Content) oldest() (index.Message, bool) {
 }
 
 // Expired removes messages that are older than MaxAge or their own time to live. last has the
-// subjects that lost their last message.
-func (c *Content) Expired(now time.Time) (removed []index.Message, last []string) {
+// subjects that lost their last message. MaxAge removes nothing before pauseEnd.
+func (c *Content) Expired(now, pauseEnd time.Time) (removed []index.Message, last []string) {
 	remove := func(m index.Message) {
 		c.Remove(m.Sequence)
 		removed = append(removed, m)
@@ -140,6 +140,9 @@ func (c *Content) Expired(now time.Time) (removed []index.Message, last []string
 			remove(m)
 		}
 	}
+	if now.Before(pauseEnd) {
+		return removed, last
+	}
 	for m, ok := c.oldest(); ok && m.Time <= now.Add(-c.Config.MaxAge).UnixMilli(); m, ok = c.oldest() {
 		remove(m)
 	}
@@ -147,7 +150,7 @@ func (c *Content) Expired(now time.Time) (removed []index.Message, last []string
 }
 
 // Due is when Expired or DueSchedules has something to do next; zero: never.
-func (c *Content) Due() (due time.Time) {
+func (c *Content) Due(pauseEnd time.Time) (due time.Time) {
 	earliest := func(t time.Time) {
 		if due.IsZero() || t.Before(due) {
 			due = t
@@ -160,7 +163,11 @@ func (c *Content) Due() (due time.Time) {
 		earliest(s.due)
 	}
 	if m, ok := c.oldest(); ok {
-		earliest(time.UnixMilli(m.Time).Add(c.Config.MaxAge + time.Millisecond))
+		end := time.UnixMilli(m.Time).Add(c.Config.MaxAge + time.Millisecond)
+		if end.Before(pauseEnd) {
+			end = pauseEnd
+		}
+		earliest(end)
 	}
 	return due
 }

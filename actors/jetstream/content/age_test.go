@@ -36,11 +36,24 @@ func TestNotesAreSwept(t *testing.T) {
 	if c.countNotes() > sweptNotesMin {
 		t.Errorf("%d notes for three messages", c.countNotes())
 	}
-	if _, last := c.Expired(time.UnixMilli(1000)); fmt.Sprint(last) != "[short]" {
+	pauseEnd := time.UnixMilli(0).Add(2 * time.Hour)
+	if _, last := c.Expired(time.UnixMilli(1000), pauseEnd); fmt.Sprint(last) != "[short]" {
 		t.Errorf("after a second, %v are gone", last)
 	}
-	if _, last := c.Expired(time.UnixMilli(0).Add(2 * time.Hour)); fmt.Sprint(last) != "[replaced]" || !c.Due().IsZero() {
-		t.Errorf("after MaxAge, %v are gone, and more is due at %v", last, c.Due())
+	if _, last := c.Expired(pauseEnd, pauseEnd); fmt.Sprint(last) != "[replaced]" || !c.Due(pauseEnd).IsZero() {
+		t.Errorf("after MaxAge, %v are gone, and more is due at %v", last, c.Due(pauseEnd))
+	}
+}
+
+func TestMaxAgeWaitsForAPause(t *testing.T) {
+	c := New(server.StreamConfig{MaxAge: time.Hour}, 1, index.Files{})
+	c.Apply(&Record{Sequence: 1, Subject: "old"})
+	pauseEnd := time.UnixMilli(0).Add(5 * time.Hour)
+	if removed, _ := c.Expired(pauseEnd.Add(-1), pauseEnd); removed != nil || !c.Due(pauseEnd).Equal(pauseEnd) {
+		t.Errorf("within the pause, %v are gone, and more is due at %v", removed, c.Due(pauseEnd))
+	}
+	if removed, _ := c.Expired(pauseEnd, pauseEnd); len(removed) != 1 {
+		t.Errorf("after the pause, %v are gone", removed)
 	}
 }
 
@@ -51,7 +64,7 @@ func TestSchedulesAreDueInOrder(t *testing.T) {
 		c.Apply(&Record{Sequence: i + 1, Subject: fmt.Sprint(i), Headers: withHeader(server.JSSchedulePattern, fmt.Sprintf("@every %ds", count-i))})
 	}
 	for sequence := uint64(count); sequence > 0; sequence-- {
-		if due := c.DueSchedules(c.Due()); len(due) != 1 || due[0] != sequence {
+		if due := c.DueSchedules(c.Due(time.Time{})); len(due) != 1 || due[0] != sequence {
 			t.Fatalf("%v are due, want %d", due, sequence)
 		}
 		c.Apply(&Record{Sequence: c.NextSequence(), Subject: "target", Headers: append(withHeader(server.JSScheduler, fmt.Sprint(sequence-1)), withHeader(server.JSScheduleNext, server.JSScheduleNextPurge)...)})

@@ -93,6 +93,8 @@ var levels = map[string]int{
 
 	LogLevel: 7,
 
+	"retention.paused.until": 7,
+
 	"max.decompressed.message.bytes": 7,
 	"remote.copy.lag.bytes":          7,
 	"remote.copy.lag.ms":             7,

@@ -3,6 +3,8 @@ package setting
 import (
 	"slices"
 	"time"
+
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // Topic is the effective configuration of one topic: its own overrides and the broker's defaults,
@@ -11,6 +13,7 @@ type Topic struct {
 	CleanupCompact, CleanupDelete  bool
 	RetentionMillis                int64 // -1: unlimited
 	RetentionBytes                 int64 // -1: unlimited
+	RetentionPausedUntil           int64 // Unix milliseconds; 0: no pause
 	SegmentBytes                   int64
 	SegmentMillis                  int64
 	MaxMessageBytes                int32
@@ -69,6 +72,7 @@ func TopicFrom(own map[string]string, l Layers) Topic {
 		CleanupDelete:            slices.Contains(policy, "delete"),
 		RetentionMillis:          num("retention.ms"),
 		RetentionBytes:           num("retention.bytes"),
+		RetentionPausedUntil:     timeMillis(own[protocol.RetentionPausedUntil]),
 		SegmentBytes:             num("segment.bytes"),
 		SegmentMillis:            num("segment.ms"),
 		MaxMessageBytes:          int32(num("max.message.bytes")),

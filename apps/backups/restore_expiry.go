@@ -1,0 +1,104 @@
+package backups
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/protocol"
+	"github.com/troupe-broker/troupe/persistence/backup"
+)
+
+// expiry is what the limits of a topic do to its restored records.
+type expiry struct {
+	// pause is 0 unless records would expire before its end.
+	pause time.Duration
+	// isImmediate is set if some would expire at once without the pause.
+	isImmediate bool
+	// byAge has a clause for each limit of age that records have passed.
+	byAge []string
+	// warnings are about the limits that no pause holds.
+	warnings []string
+}
+
+// planExpiry gives topics their pauses. A cluster below level 7 has none, so a restore that would
+// lose records at once needs AllowExpiry there.
+func (r *restoration) planExpiry(targets []*target, all []contents, defaults backup.Retention) error {
+	_, isChosen := r.Configs[protocol.RetentionPausedUntil]
+	mayPause := !r.AllowExpiry && !isChosen
+	var doomed []string
+	for i, t := range targets {
+		e := expiryOf(t.Name, t.Configs, defaults, all[i])
+		switch {
+		case e.pause == 0, !mayPause:
+		case r.clusterLevel() >= message.Level7:
+			t.pause = e.pause
+			r.result.Topics[t.row].RetentionPauseMillis = e.pause.Milliseconds()
+		case e.isImmediate:
+			doomed = append(doomed, t.Name)
+		}
+		for _, clause := range e.byAge {
+			if t.pause > 0 {
+				r.warnf("%s; that begins %s after the restore. To keep them, set retention.ms=-1 or a stream's "+
+					"max_age=0 before then", clause, text.MillisInWords(t.pause.Milliseconds()))
+			} else {
+				r.warnf("%s%s", clause, keepingAdvice("retention.ms"))
+			}
+		}
+		r.result.Warnings = append(r.result.Warnings, e.warnings...)
+	}
+	if doomed != nil {
+		return fmt.Errorf("retention would delete records of %s at once, and cannot pause below feature level 7: "+
+			"add --config retention.ms=-1 to keep them, or --allow-expiry", text.List(doomed))
+	}
+	return nil
+}
+
+func keepingAdvice(setting string) string {
+	return ": to keep them, restore it with --config " + setting + "=-1, after deleting it if it exists"
+}
+
+func expiryOf(topic string, configs map[string]string, defaults backup.Retention, c contents) (e expiry) {
+	if c.bytes == 0 {
+		return e
+	}
+	stream := streamOf(configs)
+	if stream.MaxAge > 0 {
+		e.addAge(topic, "max_age", stream.MaxAge.Milliseconds(), c)
+	}
+	if stream.AllowsTTL {
+		e.warnings = append(e.warnings, fmt.Sprintf("the stream %s deletes the messages whose own TTL has passed: "+
+			"to read them, restore it with --topic %[1]s=NEW", topic))
+	}
+	if !strings.Contains(cmp.Or(configs["cleanup.policy"], defaults.Policy), "delete") {
+		return e
+	}
+	if millis := limitOf(configs, "retention.ms", defaults.Millis); millis >= 0 {
+		e.addAge(topic, "retention", millis, c)
+	}
+	if bytes := limitOf(configs, "retention.bytes", defaults.Bytes); bytes >= 0 && c.bytes > bytes {
+		e.warnings = append(e.warnings, topic+" has more than its retention.bytes, and can delete its oldest records"+
+			unfinishedJobs(c.queues, false)+keepingAdvice("retention.bytes"))
+	}
+	return e
+}
+
+func (e *expiry) addAge(topic, limit string, millis int64, c contents) {
+	pause, oldest := protocol.RetentionPause(topic, millis), max(c.age, c.oldest)
+	if (oldest + pause).Milliseconds() <= millis {
+		return
+	}
+	e.pause = max(e.pause, pause)
+	if oldest.Milliseconds() <= millis {
+		return
+	}
+	e.isImmediate = true
+	clause := "some records are older than the %s of %s, which deletes them"
+	if c.age.Milliseconds() > millis {
+		clause = "the backup is older than the %s of %s, which deletes its records"
+	}
+	e.byAge = append(e.byAge, fmt.Sprintf(clause, limit, topic)+unfinishedJobs(c.queues, limit == "retention"))
+}

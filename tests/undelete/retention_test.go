@@ -1,0 +1,63 @@
+//go:build integration
+
+package undelete
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/tests/wait"
+)
+
+// startWithOldRecords has the topic orders, whose record is five hours old, and quick retention checks.
+func startWithOldRecords(t *testing.T, settings ...string) cluster {
+	c := start(t, 1, append(settings, "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0")...)
+	c.run("topic create orders -p 1")
+	c.writeOld("orders")
+	return c
+}
+
+func (c cluster) writeOld(topic string) {
+	r := &kgo.Record{Topic: topic, Value: []byte("v"), Timestamp: time.Now().Add(-5 * time.Hour)}
+	c.must(c.NewClient(c.t).ProduceSync(c.ctx(), r).FirstErr())
+}
+
+func (c cluster) awaitEmpty(topic string) {
+	c.t.Helper()
+	a := c.kadm()
+	wait.Until(c.t, patience, "retention empties "+topic, func() bool {
+		starts, _ := a.ListStartOffsets(c.ctx(), topic)
+		return starts[topic][0].Offset == 1
+	})
+}
+
+func TestOldRecordsStayAfterTheirReturn(t *testing.T) {
+	c, store := startWithOldRecords(t), t.TempDir()
+	c.run("backup create " + store)
+	c.run("topic delete orders")
+	c.run("topic undelete orders -c retention.ms=3600000", "1 of 1 record, but none for its age before 20")
+	c.run("restore "+store+" --topic orders=kept -c retention.ms=3600000", "that begins 1 hour after the restore")
+	c.restart()
+	c.run("restore " + store + " --topic orders=expired -c retention.ms=3600000 --allow-expiry")
+	c.awaitEmpty("expired")
+	c.wantValues("orders", "v")
+	c.wantValues("kept", "v")
+
+	c.refused("config set topic kept retention.paused.until=tomorrow", "a time with a zone")
+	c.run("config set topic kept retention.paused.until=" + time.Now().Add(2*time.Second).Format(time.RFC3339))
+	c.awaitEmpty("kept")
+	c.run("config unset topic orders retention.paused.until")
+	c.awaitEmpty("orders")
+}
+
+func TestAtLevel6OldRecordsDoNotReturnUnasked(t *testing.T) {
+	c, store := startWithOldRecords(t, "feature.level.hold=6"), t.TempDir()
+	c.run("backup create " + store)
+	c.refused("restore "+store+" --topic orders=old -c retention.ms=3600000", "--allow-expiry")
+	c.run("topic delete orders")
+	c.refused("topic undelete orders -c retention.ms=3600000", "it stays deleted")
+	c.run("topic undelete orders -c retention.ms=3600000 --yes")
+	c.awaitEmpty("orders")
+}
