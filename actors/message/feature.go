@@ -32,6 +32,8 @@ const (
 	Defaults04 = iota + 1
 	// Defaults06 has the defaults that setting.Layers.Founded selects.
 	Defaults06
+	// Defaults07 has the defaults that setting.Layers.Founded07 selects.
+	Defaults07
 )
 
 // SupportedFeatures lists the supported features of Kafka 4.3 by ascending name (S141). Level 7 of

@@ -120,7 +120,7 @@ func missingTopics(c stage.Context, r *Request, q *kmsg.MetadataRequest) (missin
 				refused = map[string]bool{}
 			}
 			refused[*name] = true
-		} else if !invalidTopicName(*name) {
+		} else if !invalidTopicName(*name) && !r.Image.BlocksAutoCreation(*name, r.Layers()) {
 			missing = append(missing, message.NewTopic{Name: *name, Partitions: -1, ReplicationFactor: -1})
 		}
 	}

@@ -107,6 +107,23 @@ func (i *Image) FormerlyNamed(name string) iter.Seq2[*Topic, message.Deletion] {
 	}
 }
 
+// BlocksAutoCreation reports whether the latest topic of a name can be undeleted, and has settings
+// or partitions that an automatic creation would not give it. A running producer would otherwise
+// replace a compacted or validated topic by a plain one, within a second of its deletion.
+func (i *Image) BlocksAutoCreation(name string, l setting.Layers) bool {
+	var latest *Topic
+	for t := range i.FormerlyNamed(name) {
+		if d := t.Deletion(); t.IsDeleted() && d.Name == name && (latest == nil || d.Index > latest.Deletion().Index) {
+			latest = t
+		}
+	}
+	if latest == nil || l.Bool(setting.DeletedTopicAutoCreate) {
+		return false
+	}
+	return len(i.Config(message.ResourceTopic, latest.Name)) > 0 ||
+		int64(len(latest.Partitions)) != l.Number("num.partitions")
+}
+
 // Renames returns a number that changes whenever a topic is deleted without a purge, or undeleted.
 // It differs between nodes.
 func (i *Image) Renames() int64 { return i.renames }

@@ -46,6 +46,7 @@ func (i *Image) Layers(node message.NodeID, static setting.Values) setting.Layer
 
 		Replicated: i.ReplicatesByDefault(),
 		Founded:    i.Feature(message.DefaultsFeature) >= message.Defaults06 && i.RecordedLevel() >= message.Level6,
+		Founded07:  i.Feature(message.DefaultsFeature) >= message.Defaults07 && i.RecordedLevel() >= message.Level7,
 	}
 }
 

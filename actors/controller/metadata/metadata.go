@@ -134,7 +134,7 @@ func (b *StateMachine) Bootstrap(proposed *image.Image, index int64) Effects {
 			t.apply(&message.FeatureRecord{Name: f.Name, Level: f.Default})
 		}
 	}
-	t.apply(&message.FeatureRecord{Name: message.DefaultsFeature, Level: message.Defaults06})
+	t.apply(&message.FeatureRecord{Name: message.DefaultsFeature, Level: message.Defaults07})
 	return t.effects()
 }
 

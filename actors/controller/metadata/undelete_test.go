@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 )
 
 // createAndDelete returns the deleted topic, or nil if it was purged.
@@ -31,6 +32,21 @@ func TestOnlyNewClustersKeepDeletedTopics(t *testing.T) {
 	upgraded.image, _, _ = upgraded.image.Apply(upgraded.image.Index+1, older)
 	if held.createAndDelete("t") != nil || upgraded.createAndDelete("t") != nil {
 		t.Error("the deletion is not final")
+	}
+}
+
+func TestAClusterOfRelease06StillRecreatesDeletedTopics(t *testing.T) {
+	founded, upgraded := newStreamCluster(t, 0), newStreamCluster(t, 0)
+	older := &message.FeatureRecord{Name: message.DefaultsFeature, Level: message.Defaults06}
+	upgraded.image, _, _ = upgraded.image.Apply(upgraded.image.Index+1, older)
+	blocks := func(c streamCluster) bool {
+		c.createAndDelete("t")
+		l := c.image.Layers(1, setting.Values{})
+		l.Cluster = map[string]string{"num.partitions": "7"}
+		return c.image.BlocksAutoCreation("t", l)
+	}
+	if !blocks(founded) || blocks(upgraded) {
+		t.Error("the default does not depend on the release that has founded the cluster")
 	}
 }
 

@@ -6,3 +6,8 @@ var foundedDefaults = map[string]string{
 	DeletedTopicRetention: "86400000",
 	DeletedUserDisconnect: "true",
 }
+
+// defaults07 are the same for a cluster that was founded after release 0.6.
+var defaults07 = map[string]string{
+	DeletedTopicAutoCreate: "false",
+}

@@ -94,6 +94,7 @@ var levels = map[string]int{
 	LogLevel: 7,
 
 	"retention.paused.until": 7,
+	DeletedTopicAutoCreate:   7,
 
 	"max.decompressed.message.bytes": 7,
 	"remote.copy.lag.bytes":          7,
