@@ -77,26 +77,41 @@ func newConfig(given map[string]string, env []string) (*Config, error) {
 	for i := range c.Notes {
 		c.Notes[i] = c.references.hide(c.Notes[i])
 	}
-	if err != nil && len(c.references.values) > 0 {
-		err = errors.New(c.references.hide(err.Error()))
-	}
 	for _, value := range given {
 		for i := range c.Notes {
 			c.Notes[i] = setting.HideSecrets(c.Notes[i], value)
 		}
-		err = hideSecrets(err, value)
 	}
-	if err != nil {
-		return nil, err
+	if err == nil {
+		return c, nil
 	}
-	return c, nil
+	all := asValueErrors(err)
+	for i := range all {
+		if len(c.references.values) > 0 {
+			all[i] = errors.New(c.references.hide(all[i].Error()))
+		}
+		for _, value := range given {
+			all[i] = hideSecrets(all[i], value)
+		}
+	}
+	return nil, all
+}
+
+// valueErrors has the refusals of a configuration, so that one attempt shows all wrong values.
+type valueErrors []error
+
+func (v valueErrors) Error() string   { return errors.Join(v...).Error() }
+func (v valueErrors) Unwrap() []error { return v }
+
+func asValueErrors(err error) valueErrors {
+	if all, isList := err.(valueErrors); isList {
+		return all
+	}
+	return valueErrors{err}
 }
 
 // hideSecrets returns an error without the secrets that a value has although its setting is none.
 func hideSecrets(err error, value string) error {
-	if err == nil {
-		return nil
-	}
 	if text := setting.HideSecrets(err.Error(), value); text != err.Error() {
 		return errors.New(text)
 	}
@@ -162,6 +177,7 @@ func (c *Config) setValues(given map[string]string) error {
 		all = append(all, assignment{name: name, value: given[name]})
 	}
 	respellListeners(all)
+	var refusals []error
 	for _, a := range all {
 		name := a.name
 		if setting.HasReference(name, a.value) {
@@ -169,15 +185,18 @@ func (c *Config) setValues(given map[string]string) error {
 		}
 		value, err := c.references.resolve(name, a.value)
 		if err != nil {
-			return err
+			refusals = append(refusals, err)
+			continue
 		}
 		a.value = units.Convert(name, value)
 		v, err := checkValue(name, a.value)
 		switch {
 		case given["registry.listener"] != "" && setting.ProtectsConfluentRegistry(name, a.value):
-			return fmt.Errorf("%s would have no effect: %s", name, setting.RegistryProtections)
+			refusals = append(refusals, fmt.Errorf("%s would have no effect: %s", name, setting.RegistryProtections))
+			continue
 		case err != nil:
-			return err
+			refusals = append(refusals, err)
+			continue
 		case v.unmet != "":
 			c.Notes = append(c.Notes, fmt.Sprintf("%s=%s: %s", name, setting.Shown(name, a.value), v.unmet))
 		case v.foreign && !provider.Declares(name):
@@ -186,6 +205,9 @@ func (c *Config) setValues(given map[string]string) error {
 		if v.setting != nil && !v.absent {
 			known[name] = v.setting.Normalize(a.value)
 		}
+	}
+	if refusals != nil {
+		return valueErrors(refusals)
 	}
 	if names, ok := known["controller.listener.names"]; ok {
 		known["controller.listener.names"] = strings.ToUpper(names) // as parseListeners has them

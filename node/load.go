@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -47,18 +48,19 @@ func Load(s Sources) (*Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	given, at := map[string]string{}, map[string]string{}
+	given, at := map[string]string{}, map[string]assignment{}
 	var plugins []string
 	for _, a := range all {
 		if a.ofPlugin() {
 			plugins = append(plugins, a.shownName())
 			continue
 		}
-		given[a.name], at[a.name] = a.value, a.source
+		given[a.name] = a.value
+		at[a.name] = a
 	}
 	c, err := newConfig(given, s.Env)
 	if err != nil {
-		return nil, addSource(err, at)
+		return nil, addSources(asValueErrors(err), at)
 	}
 	if len(plugins) > 0 {
 		notes = append(notes, "neither Troupe nor Kafka knows these settings, and they are not heeded: "+strings.Join(plugins, ", "))
@@ -128,13 +130,17 @@ func (a assignment) shownName() string {
 	return fmt.Sprintf("(line %d)", a.line)
 }
 
-// addSource prefixes an error about a setting with the setting's place. Every refusal names its
-// setting first.
-func addSource(err error, at map[string]string) error {
-	if place := at[firstNamed(err.Error(), at)]; place != "" {
-		return fmt.Errorf("%s: %w", place, err)
+// addSources puts the refusals into the order of their lines, and prefixes each with its setting's
+// place. Every refusal names its setting first.
+func addSources(all valueErrors, at map[string]assignment) error {
+	settingOf := func(err error) assignment { return at[firstNamed(err.Error(), at)] }
+	slices.SortStableFunc(all, func(a, b error) int { return settingOf(a).line - settingOf(b).line })
+	for i, err := range all {
+		if place := settingOf(err).source; place != "" {
+			all[i] = fmt.Errorf("%s: %w", place, err)
+		}
 	}
-	return err
+	return all
 }
 
 // firstNamed returns the first of these settings that a text names; empty if it names none.
@@ -189,12 +195,25 @@ func readYAML(content []byte) ([]assignment, error) {
 		if len(bytes.TrimSpace(content)) == 0 {
 			return nil, nil
 		}
-		return nil, err
+		return nil, cmp.Or(findNoBreakSpace(content), err)
 	}
 	if len(root.Content) == 0 {
 		return nil, nil
 	}
-	return flatten(nil, "", root.Content[0])
+	all, err := flatten(nil, "", root.Content[0])
+	if err != nil {
+		return nil, cmp.Or(findNoBreakSpace(content), err)
+	}
+	return all, nil
+}
+
+// findNoBreakSpace explains a file that cannot be parsed, if it has this blank from a web page.
+func findNoBreakSpace(content []byte) error {
+	before, _, has := bytes.Cut(content, []byte("\u00a0"))
+	if !has {
+		return nil
+	}
+	return lineErrorf(1+bytes.Count(before, []byte("\n")), "there is a no-break space: write an ordinary one")
 }
 
 func flatten(all []assignment, prefix string, n *yaml.Node) ([]assignment, error) {

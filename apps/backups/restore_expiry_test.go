@@ -36,13 +36,13 @@ func TestOldRecordsGetAPauseOrStopTheRestore(t *testing.T) {
 	} {
 		r := &restoration{RestoreOptions: RestoreOptions{AllowExpiry: c.allows},
 			cluster: &restoring.Cluster{Level: c.level}, result: Restored{Topics: []RestoredTopic{{}}}}
-		one := &target{}
-		one.Name = c.topic
-		one.Configs = map[string]string{"retention.ms": c.retention}
-		err := r.planExpiry([]*target{one}, []contents{{oldest: c.oldest, bytes: 1}},
+		topic := &target{}
+		topic.Name = c.topic
+		topic.Configs = map[string]string{"retention.ms": c.retention}
+		err := r.planExpiry([]*target{topic}, []contents{{oldest: c.oldest, bytes: 1}},
 			backup.Retention{Millis: (7 * day).Milliseconds(), Bytes: -1, Policy: "delete"})
-		if one.pause != c.pause || c.isRefused != (err != nil && strings.Contains(err.Error(), "--allow-expiry")) {
-			t.Errorf("%+v: the pause is %v, and the error %v", c, one.pause, err)
+		if topic.pause != c.pause || c.isRefused != (err != nil && strings.Contains(err.Error(), "--allow-expiry")) {
+			t.Errorf("%+v: the pause is %v, and the error %v", c, topic.pause, err)
 		}
 	}
 }

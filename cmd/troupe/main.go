@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/format/units"
 )
 
@@ -56,6 +57,9 @@ func run(args []string, in io.Reader, out, problems io.Writer) int {
 	var usage usageError
 	if !began || errors.As(err, &usage) {
 		printFailure(problems, err)
+		if !began && !command.HasSubCommands() && command.ValidateArgs(command.Flags().Args()) != nil {
+			fmt.Fprintf(problems, "Usage: %s\n", command.UseLine())
+		}
 		fmt.Fprintf(problems, "See '%s --help'.\n", command.CommandPath())
 		return exitUsage
 	}
@@ -73,7 +77,7 @@ func run(args []string, in io.Reader, out, problems io.Writer) int {
 
 func printFailure(problems io.Writer, err error) {
 	printEscaped(problems, "troupe: %v\n", err)
-	if hint := units.Hint(err.Error()); hint != "" {
+	if hint := cmp.Or(units.Hint(err.Error()), setting.Hint(err.Error())); hint != "" {
 		printEscaped(problems, "%s\n", hint)
 	}
 }

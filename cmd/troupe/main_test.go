@@ -49,6 +49,8 @@ func TestExitCodes(t *testing.T) {
 		{exitUsage, `unknown command "lst"`, []string{"topic", "lst", "-b", "127.0.0.1:1"}},
 		{exitUsage, "unknown flag", []string{"server", "--dta", "x"}},
 		{exitUsage, "requires at least 1 arg", []string{"topic", "create"}},
+		{exitUsage, "Usage: troupe cluster up COUNT", []string{"cluster", "up"}},
+		{exitUsage, "name a file with --config", []string{"server", "server.properties"}},
 		{exitUsage, "a subcommand is missing", []string{"topic"}},
 		{exitUsage, "write name=value", []string{"topic", "create", "x", "--config", "y"}},
 		{exitUsage, "write none, gzip, snappy, lz4 or zstd", []string{"produce", "x", "-z", "rar"}},

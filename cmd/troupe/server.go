@@ -41,7 +41,12 @@ func init() {
 func newServer() *cobra.Command {
 	var s serverFlags
 	c := &cobra.Command{
-		Use: "server", Short: "Run a broker", Args: cobra.NoArgs,
+		Use: "server", Short: "Run a broker", Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return errors.New("it takes no arguments: name a file with --config, and a setting with --set")
+			}
+			return nil
+		},
 		Long: `Run a broker. Once it serves clients it prints one line to the standard output: ready kafka=ADDRESS http=ADDRESS pid=NUMBER console=URL.
 With --nats and --registry, the line has nats=ADDRESS and registry=ADDRESS, too.
 

@@ -50,7 +50,13 @@ func newTopicCreate() *cobra.Command {
 					return err
 				}
 				return reportEach(c, names, func(name string) error {
-					if r := made[name]; !lenient || !errors.Is(r.Err, kerr.TopicAlreadyExists) {
+					r := made[name]
+					least := r.Configs["min.insync.replicas"]
+					warning := setting.MinInSyncWarning(name, r.ReplicationFactor, least.MaybeValue())
+					if warning != "" {
+						printEscaped(c.ErrOrStderr(), "warning: %s\n", warning)
+					}
+					if !lenient || !errors.Is(r.Err, kerr.TopicAlreadyExists) {
 						return fault.WithBrokerMessage(r.Err, r.ErrMessage)
 					}
 					return nil

@@ -15,7 +15,7 @@ const retentionPauseMin, retentionPauseMax = 10 * time.Minute, 24 * time.Hour
 // RetentionPause returns how long a topic keeps old records after its return. It is no longer than
 // a usual limit of age, so the topic grows to twice its size at most.
 //
-// It is 0 without a limit, and for a key-value bucket: an expired lock or session must stay expired.
+// It is 0 without a limit, and for a key-value bucket, whose expired locks must stay expired.
 func RetentionPause(topic string, limitMillis int64) time.Duration {
 	if limitMillis < 0 || strings.HasPrefix(topic, "KV_") {
 		return 0

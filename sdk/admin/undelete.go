@@ -54,8 +54,8 @@ func (u Undeleted) ExpiredText() string {
 	case u.Expired == 0:
 		return ""
 	}
-	return fmt.Sprintf("retention will delete %s of %s", text.Count(u.Expired), text.Plural(u.Topic.Records, "record")) +
-		u.pauseText()
+	return fmt.Sprintf("retention will delete %s of %s%s", text.Count(u.Expired),
+		text.Plural(u.Topic.Records, "record"), u.pauseText())
 }
 
 func (u Undeleted) pauseText() string {
@@ -100,7 +100,8 @@ func (c *Client) UndeleteTopic(ctx context.Context, name string, options Undelet
 
 // planPause adds retention.paused.until to a dry run that has passed, if records would expire
 // before that time.
-func (u *Undeleted) planPause(ctx context.Context, c *Client, q *protocol.Undelete, limits protocol.DeletedReply) error {
+func (u *Undeleted) planPause(ctx context.Context, c *Client, q *protocol.Undelete,
+	limits protocol.DeletedReply) error {
 	limits.RetentionBytes = -1
 	pause := protocol.RetentionPause(q.Name, limits.RetentionMillis)
 	if _, isChosen := q.Settings[protocol.RetentionPausedUntil]; isChosen || pause == 0 ||
@@ -115,7 +116,8 @@ func (u *Undeleted) planPause(ctx context.Context, c *Client, q *protocol.Undele
 	case err == nil:
 		*q = paused
 		u.KeptUntil = end.UTC()
-	case errors.Is(err, kerr.InvalidConfig), errors.Is(err, kerr.PolicyViolation): // of 0.6.0, and of a held level
+	case errors.Is(err, kerr.InvalidConfig), errors.Is(err, kerr.PolicyViolation):
+		// Release 0.6.0 lacks the setting, and a held level refuses it.
 		u.NeedsPause = countExpired(ctx, c, u.Topic, limits, 0) > 0
 	default:
 		return err

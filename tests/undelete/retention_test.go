@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/tests/wait"
 )
 
-// startWithOldRecords has the topic orders, whose record is five hours old, and quick retention checks.
+// startWithOldRecords has quick retention checks, and a record of five hours ago in orders.
 func startWithOldRecords(t *testing.T, settings ...string) cluster {
 	c := start(t, 1, append(settings, "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0")...)
 	c.run("topic create orders -p 1")

@@ -128,6 +128,18 @@ func Find(scope Scope, name string) (*Setting, error) {
 	return nil, kafkaErrorf("Unknown %s config name: %s", scope, name)
 }
 
+// Hint returns advice for a refusal that ends in the error of Find for a topic, or "". The broker
+// cannot add it, since Kafka's tools and tests compare that text.
+func Hint(refusal string) string {
+	_, rest, isUnknown := strings.Cut(refusal, "Unknown topic config name: ")
+	name, _, _ := strings.Cut(rest, " ")
+	near := Nearest(OfTopic, name)
+	if !isUnknown || near == "" || near == name {
+		return ""
+	}
+	return "Is " + near + " meant?"
+}
+
 // Nearest returns the known name that an unknown one most likely stands for, empty if none is near.
 // For a topic's setting in a broker's file, that is the broker's default of it.
 func Nearest(scope Scope, name string) string {

@@ -44,7 +44,8 @@ var topicSettings = []Setting{
 	{Name: "max.message.bytes", Type: Int, Default: "1048588", Min: 0, MinSet: true, Synonyms: []Synonym{{Name: "message.max.bytes"}},
 		Doc: "Maximum size of a record batch as the producer sends it, compressed or not."},
 	{Name: "min.insync.replicas", Type: Int, Default: "1", Min: 1, MinSet: true, Synonyms: []Synonym{{Name: "min.insync.replicas"}},
-		Doc: "Minimum number of in-sync replicas. With fewer, writes with acks=all are refused."},
+		Doc: "Minimum number of in-sync replicas. With fewer, writes with acks=all are refused. " +
+			"A partition with fewer replicas needs all of them."},
 	{Name: "message.timestamp.type", Type: String, Default: "CreateTime", Valid: []string{"CreateTime", "LogAppendTime"}, Synonyms: []Synonym{{Name: "log.message.timestamp.type"}},
 		Doc:       "CreateTime: a record keeps its producer's timestamp. LogAppendTime: it gets the time of its append.",
 		SimValues: []string{"LogAppendTime"}},

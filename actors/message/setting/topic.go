@@ -3,8 +3,6 @@ package setting
 import (
 	"slices"
 	"time"
-
-	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // Topic is the effective configuration of one topic: its own overrides and the broker's defaults,
@@ -72,7 +70,7 @@ func TopicFrom(own map[string]string, l Layers) Topic {
 		CleanupDelete:            slices.Contains(policy, "delete"),
 		RetentionMillis:          num("retention.ms"),
 		RetentionBytes:           num("retention.bytes"),
-		RetentionPausedUntil:     timeMillis(own[protocol.RetentionPausedUntil]),
+		RetentionPausedUntil:     timeMillis(text("retention.paused.until")),
 		SegmentBytes:             num("segment.bytes"),
 		SegmentMillis:            num("segment.ms"),
 		MaxMessageBytes:          int32(num("max.message.bytes")),

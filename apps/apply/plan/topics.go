@@ -94,6 +94,10 @@ func (p *planner) planTopic(t manifest.Topic, implied map[string]string) {
 		if t.Replicas > 0 {
 			details = append(details, Detail{"replicas", nil, new(fmt.Sprint(t.Replicas))})
 		}
+		warning := setting.MinInSyncWarning(t.Name, t.Replicas, t.Config["min.insync.replicas"].Value)
+		if warning != "" {
+			p.Warn(t.Place, "%s", warning)
+		}
 		p.add(Change{Action: Create, Kind: Topic, Name: t.Name, Phase: CreateTopics, Place: t.Place, Settings: t.Config,
 			Details: append(details, detailsOf(want.named)...),
 			Step:    NewTopic{t.Partitions, t.Replicas, want.all(), t.ReplicasPlace}})

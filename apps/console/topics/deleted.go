@@ -26,7 +26,9 @@ func deletedPage(r *web.Request) (*web.Page, error) {
 	type row = admin.DeletedTopic
 	table := web.NewTable(r, "deleted", all, []web.Column[row]{
 		{Name: "Name", Cell: func(t row) web.Cell { return web.Name(t.Name, "") }},
-		{Name: "Records", Numeric: true, Cell: func(t row) web.Cell { return known(t.Records, web.Count) }},
+		{Name: "Records", Label: offsetsLabel, Numeric: true, Cell: func(t row) web.Cell {
+			return known(t.Records, web.Count)
+		}},
 		{Name: "Size", Numeric: true, Minor: true, Cell: func(t row) web.Cell { return known(t.Bytes, web.Bytes) }},
 		{Name: "Deleted", Minor: true, Cell: func(t row) web.Cell { return web.Time(t.DeletedAt) }},
 		{Name: "By", Minor: true, Cell: func(t row) web.Cell { return web.Text(t.DeletedBy) }},
@@ -110,7 +112,7 @@ func planPurge(r *web.Request) (*web.Change, error) {
 
 func deletedFacts(t admin.DeletedTopic) web.Facts {
 	return web.Facts{Items: []web.Fact{{Label: "Partitions", Value: web.Count(t.Partitions)},
-		{Label: "Records", Value: known(t.Records, web.Count)}, {Label: "Size", Value: known(t.Bytes, web.Bytes)},
+		{Label: offsetsLabel, Value: known(t.Records, web.Count)}, {Label: "Size", Value: known(t.Bytes, web.Bytes)},
 		{Label: "Deleted", Value: web.Time(t.DeletedAt)}}}
 }
 

@@ -91,7 +91,7 @@ func listStats(s *admin.Survey, topics []*admin.Topic) web.Stats {
 		}
 	}
 	stats := web.Stats{{Label: "Topics", Value: text.Count(len(topics))}, {Label: "Partitions", Value: text.Count(partitions)},
-		{Label: "Records", Value: web.Sum(count, lacksRecords)}}
+		{Label: "Records", Value: web.Sum(count, lacksRecords), Note: "counted by offsets"}}
 	if troubled > 0 {
 		stats[1].Note = text.Count(troubled) + " offline or out of sync"
 		stats[1].Tone = web.Warning
@@ -124,7 +124,7 @@ func listColumns(trends *admin.Trends, slowest map[string]*admin.Group) []web.Co
 			return web.Count(len(t.Logs))
 		}},
 		{Name: "Replicas", Numeric: true, Minor: true, Cell: replicas},
-		{Name: "Records", Numeric: true, Minor: true, Cell: records},
+		{Name: "Records", Label: offsetsLabel, Numeric: true, Minor: true, Cell: records},
 		{Name: "Size", Numeric: true, Minor: true, Cell: size},
 		{Name: "Records in", Numeric: true, Minor: true, Cell: func(t *admin.Topic) web.Cell {
 			if trends == nil {

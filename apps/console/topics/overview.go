@@ -50,8 +50,12 @@ func overviewPage(r *web.Request) (*web.Page, error) {
 	return page, nil
 }
 
+// Numbers of records are differences of offsets, which commit markers and compacted records have
+// too. offsetsNote marks that in a tile, and offsetsLabel in a table.
+const offsetsNote, offsetsLabel = "at most: counted by offsets", "Records (at most)"
+
 func (t topic) stats() web.Stats {
-	stats := web.Stats{lag.Stat("Records", records(t.Topic), "")}
+	stats := web.Stats{lag.Stat("Records", records(t.Topic), offsetsNote)}
 	if disk := total(t.Topic, func(l *admin.Log) int64 { return l.DiskSize }, web.Bytes); disk.Text != web.None().Text {
 		stats = append(stats, lag.Stat("Size", size(t.Topic), disk.Text+" with replicas"))
 		if tiers := t.Tiers(); tiers != nil {

@@ -34,7 +34,9 @@ func partitionsPage(r *web.Request) (*web.Page, error) {
 			Cell: func(l *admin.Log) web.Cell { return known(l.Start, web.Count) }},
 		{Name: "End offset", Numeric: true, Minor: true,
 			Cell: func(l *admin.Log) web.Cell { return known(l.End, web.Count) }},
-		{Name: "Records", Numeric: true, Cell: func(l *admin.Log) web.Cell { return known(l.Records(), web.Count) }},
+		{Name: "Records", Label: offsetsLabel, Numeric: true, Cell: func(l *admin.Log) web.Cell {
+			return known(l.Records(), web.Count)
+		}},
 		{Name: "Size", Numeric: true, Minor: true, Cell: func(l *admin.Log) web.Cell {
 			return known(l.Size, func(n int64) web.Cell { return web.Bytes(n).WithBar(float64(n), float64(largest)) })
 		}},

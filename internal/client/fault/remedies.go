@@ -40,8 +40,21 @@ func WithBrokerMessage(err error, message string) error {
 	if err == nil || message == "" {
 		return err
 	}
+	if code, isCode := err.(*kerr.Error); isCode {
+		return explainedCode{code, message}
+	}
 	return fmt.Errorf("%s (%w)", message, err)
 }
+
+// explainedCode leaves out the code's general description, which can contradict the broker: that of
+// INVALID_PARTITIONS is "Number of partitions is below 1", also for a reduction from three to two.
+type explainedCode struct {
+	code    *kerr.Error
+	message string
+}
+
+func (e explainedCode) Error() string { return e.message + " (" + e.code.Message + ")" }
+func (e explainedCode) Unwrap() error { return e.code }
 
 // OfResponse returns the error for the code and the optional message of a response; nil if there
 // is none.
