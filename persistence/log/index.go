@@ -14,9 +14,9 @@ import (
 )
 
 // An index file, <base>.index, is written whole when its segment is sealed and when the log is
-// closed. It serves both offsets and timestamps: an entry has a batch and the largest timestamp of
-// all earlier batches, which never falls. The file is never synced and never required: if a
-// checksum or a field is wrong, the batches' headers are read instead.
+// closed, and is extended by SaveActiveIndex. It serves both offsets and timestamps: an entry has a
+// batch and the largest timestamp of all earlier batches, which never falls. The file is never
+// synced and never required: if a checksum or a field is wrong, the segment is read instead.
 //
 //	 0  8 "TRPINDX1"
 //	 8  8 base offset of the segment
@@ -56,6 +56,7 @@ type indexBuilder struct {
 	base    int64
 	entries []entry
 	maxTime int64
+	saved   savedEntries
 }
 
 // add takes note of the batch at a position. It adds an entry if the last one is at least interval
@@ -91,21 +92,33 @@ type head struct {
 }
 
 func encodeIndex(h head, entries []entry) []byte {
-	b := make([]byte, indexHeader, indexHeader+entrySize*len(entries))
+	b := appendEntries(make([]byte, indexHeader, indexHeader+entrySize*len(entries)), entries)
+	h.count = len(entries)
+	h.sum = crc32.Checksum(b[indexHeader:], record.Castagnoli)
+	copy(b, h.encode())
+	return appendAbortCount(b, h.abortCount)
+}
+
+func appendEntries(b []byte, entries []entry) []byte {
 	for _, e := range entries {
 		b = binary.BigEndian.AppendUint32(b, e.offset)
 		b = binary.BigEndian.AppendUint32(b, e.at)
 		b = binary.BigEndian.AppendUint64(b, uint64(e.maxTimeBefore))
 	}
+	return b
+}
+
+func (h head) encode() []byte {
+	b := make([]byte, indexHeader)
 	copy(b, indexMagic)
 	binary.BigEndian.PutUint64(b[8:], uint64(h.base))
 	binary.BigEndian.PutUint64(b[16:], uint64(h.next))
 	binary.BigEndian.PutUint64(b[24:], uint64(h.maxTime))
 	binary.BigEndian.PutUint32(b[32:], uint32(h.covered))
-	binary.BigEndian.PutUint32(b[36:], uint32(len(entries)))
-	binary.BigEndian.PutUint32(b[40:], crc32.Checksum(b[indexHeader:], record.Castagnoli))
+	binary.BigEndian.PutUint32(b[36:], uint32(h.count))
+	binary.BigEndian.PutUint32(b[40:], h.sum)
 	binary.BigEndian.PutUint32(b[44:], crc32.Checksum(b[:44], record.Castagnoli))
-	return appendAbortCount(b, h.abortCount)
+	return b
 }
 
 func decodeHead(b []byte) (head, error) {

@@ -5,7 +5,7 @@
 //	<dir>/00000000000000000000.log       record batches, one after the other, as on the wire
 //	<dir>/00000000000000000000.index     sparse index of a sealed segment (index.go); can be rebuilt
 //	<dir>/00000000000000000000.txnindex  aborted transactions, if any (aborts.go); can be rebuilt
-//	<dir>/00000000000000004711.log       the active segment; its index is in memory only
+//	<dir>/00000000000000004711.log       the active segment; its index file may cover only a part
 //	<dir>/start                          where the first segment begins, if not at 0 (start.go)
 //	<dir>/epochs                         where each leader epoch begins (epochs.go); can be rebuilt
 //	<dir>/cleaned                        progress of compaction, if any (compaction_state.go)
@@ -237,10 +237,10 @@ func (l *Log) SaveIndexes() error {
 			}
 		}
 	}
-	// As in saveSealed, damage keeps the index in memory.
-	if l.active() == nil || l.activeSize-l.active().covered < minIndexBytes || len(l.layout.damaged) > 0 {
+	if l.UnindexedBytes() < minIndexBytes {
 		return nil
 	}
+	l.index.saved = savedEntries{}
 	return saveIndex(l.active(), l.lastHead(), l.index.entries)
 }
 

@@ -376,6 +376,11 @@ func TestModel(t *testing.T) {
 			"reopen":      m.reopen,
 			"crash":       m.crash,
 			"fail":        m.fail,
+			"active index": func(t *rapid.T) {
+				if _, err := m.log.SaveActiveIndex(); err != nil {
+					t.Fatalf("SaveActiveIndex: %v", err)
+				}
+			},
 			"indexes": func(t *rapid.T) {
 				if err := m.log.SaveIndexes(); err != nil {
 					t.Fatalf("SaveIndexes: %v", err)

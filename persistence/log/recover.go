@@ -341,11 +341,15 @@ func (r *recovery) removeStaleIndex(seg *segment) error {
 // there is no index, or if it counts more abort markers than are known.
 func (r *recovery) resumeFromIndex(w *walker, seg *segment, knownAborts int) error {
 	l := r.log
-	h, err := checkIndex(&seg.index, seg.base, func(e entry) {
+	keep := func(e entry) {
 		if seg.base+int64(e.offset) <= r.recoveryPoint && int64(e.at) < seg.size {
 			l.index.entries = append(l.index.entries, e)
 		}
-	})
+	}
+	h, err := checkIndex(&seg.index, seg.base, keep)
+	if h.count > 0 { // the end of the index serves as an entry, which saves reading a large batch
+		keep(entry{uint32(h.next - seg.base), uint32(h.covered), h.maxTime})
+	}
 	r.covered = h.covered
 	if h.abortCount > knownAborts {
 		l.index.entries = nil
@@ -364,6 +368,8 @@ func (r *recovery) resumeFromIndex(w *walker, seg *segment, knownAborts int) err
 		w.next = seg.base + int64(e.offset)
 		_, err := w.checkedHeader()
 		if err == nil {
+			// The second entry has the largest timestamp of the segment's first batches.
+			r.setActiveSince(l.index.entries[min(n-1, 1)].maxTimeBefore)
 			l.index.entries = l.index.entries[:n-1]
 			l.index.maxTime = e.maxTimeBefore
 			return nil
@@ -430,10 +436,15 @@ func (r *recovery) addBatch(b record.Batch, believed bool) {
 		r.epochs = r.epochs.with(b.LeaderEpoch(), b.BaseOffset())
 	}
 	if len(r.log.index.entries) == 0 {
-		r.log.activeSince = r.now
-		if t := time.UnixMilli(b.MaxTimestamp()); b.MaxTimestamp() > 0 && t.Before(r.now) {
-			r.log.activeSince = t // about when it was appended
-		}
+		r.setActiveSince(b.MaxTimestamp())
+	}
+}
+
+// setActiveSince takes the timestamp of a segment's first batch for the time of its append.
+func (r *recovery) setActiveSince(millis int64) {
+	r.log.activeSince = r.now
+	if t := time.UnixMilli(millis); millis > 0 && t.Before(r.now) {
+		r.log.activeSince = t
 	}
 }
 

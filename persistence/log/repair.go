@@ -128,6 +128,7 @@ func (l *Log) repaired(seg *segment, d logview.Damaged, batches []record.Batch, 
 	slices.SortFunc(damaged, func(a, b logview.Damaged) int { return int(a.From - b.From) })
 	l.copyLayout().damaged = damaged
 	l.index.entries = slices.Clone(l.index.entries) // views keep the old ones
+	l.index.saved = savedEntries{}
 	for _, b := range batches {
 		l.index.maxTime = max(l.index.maxTime, b.MaxTimestamp())
 		for i := range l.index.entries {

@@ -43,7 +43,8 @@ func StoredEnd(opts Options, limit int64) (end int64, found bool, err error) {
 }
 
 // segmentEnd follows a segment's headers up to limit, from the last index entry that recovery
-// would trust.
+// would trust. That entry may lie above limit: Open reads the same place, and finds it in the page
+// cache.
 func segmentEnd(seg *segment, recoveryPoint, limit int64) (end int64, err error) {
 	defer func() { err = errors.Join(err, seg.log.close(), seg.index.close()) }()
 	file, err := seg.log.open()
@@ -55,7 +56,7 @@ func segmentEnd(seg *segment, recoveryPoint, limit int64) (end int64, err error)
 		return 0, err
 	}
 	w := &walker{file: file, size: seg.size, bound: math.MaxInt64, rules: rules{gaps: true}, next: seg.base, minEpoch: anyEpoch, block: blockBytes}
-	r := &recovery{log: &Log{}, recoveryPoint: min(recoveryPoint, limit)}
+	r := &recovery{log: &Log{}, recoveryPoint: recoveryPoint}
 	if err := r.resumeFromIndex(w, seg, math.MaxInt); err != nil {
 		return 0, err
 	}
