@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -29,11 +30,28 @@ type logCheck struct {
 	detached bool
 }
 
-// logsChecked has the checks that found a loss.
-type logsChecked struct {
-	to   stage.Caller
+// A check waits for a few small reads, so the logs are checked in up to checkPartsMax parts at a
+// time. A part has at least checkPartLogs logs, unless it is the last.
+const (
+	checkPartsMax = 16
+	checkPartLogs = 16
+)
+
+// logSearch collects the results of the parts.
+type logSearch struct {
+	to stage.Caller
+	// running counts the parts without a result.
+	running int
+	// lost has the checks that found a loss.
 	lost []logCheck
 	err  error
+}
+
+// logsChecked is the result of one part.
+type logsChecked struct {
+	search *logSearch
+	lost   []logCheck
+	err    error
 }
 
 // findLostLogs checks the logs off the actor, as soon as the journal is open.
@@ -58,11 +76,16 @@ func (d *Disk) findLostLogs(c stage.Context) {
 	if d.openErr != nil { // no log is opened
 		checks = nil
 	}
-	files := c.FS()
-	c.Offload(loadCost, func() any {
-		lost, err := checkLogs(files, checks)
-		return &logsChecked{r.to, lost, err}
-	})
+	files, search := c.FS(), &logSearch{to: r.to}
+	size := max(checkPartLogs, len(checks)/checkPartsMax+1)
+	for from := 0; from == 0 || from < len(checks); from += size {
+		part := checks[from:min(from+size, len(checks))]
+		search.running++
+		c.Offload(loadCost, func() any {
+			lost, err := checkLogs(files, part)
+			return &logsChecked{search, lost, err}
+		})
+	}
 }
 
 // checkLogs returns the checks that find a loss. Only a shortage is an error: a log that cannot be
@@ -138,11 +161,22 @@ func setEntriesAside(files vfs.FS, p message.PartitionID, refs []journal.EntryRe
 	})
 }
 
-// logsChecked truncates detached logs in the journal to where their files end. Their replicas would
-// otherwise continue at the recovery point, and never copy the records below it.
+// logsChecked answers after the last part. It truncates detached logs in the journal to where their
+// files end. Their replicas would otherwise continue at the recovery point, and never copy the
+// records below it.
 func (d *Disk) logsChecked(c stage.Context, m *logsChecked) {
-	answer := &message.LostLogsFound{Err: m.err}
-	for _, k := range m.lost {
+	s := m.search
+	s.running--
+	s.lost = append(s.lost, m.lost...)
+	s.err = cmp.Or(s.err, m.err)
+	if s.running > 0 {
+		return
+	}
+	if s.err != nil { // the next request must find all of them again
+		s.lost = nil
+	}
+	answer := &message.LostLogsFound{Err: s.err}
+	for _, k := range s.lost {
 		answer.Logs = append(answer.Logs, k.LostLog)
 		if p := d.partitions[k.Partition]; k.detached && p != nil && !p.recoverRequested {
 			p.checkpoint.RecoveryPoint = k.End
@@ -151,5 +185,5 @@ func (d *Disk) logsChecked(c stage.Context, m *logsChecked) {
 			d.commit(c, &message.Commit{Partition: k.Partition, BaseOffset: k.End, LogEnd: k.End, Truncate: true})
 		}
 	}
-	c.Answer(m.to, answer)
+	c.Answer(s.to, answer)
 }
