@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/disk"
 	"github.com/troupe-broker/troupe/actors/jetstream"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/restart"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/partition"
@@ -49,6 +50,8 @@ type Parts struct {
 	Cores int
 	// Usage counts the state that clients create. If it is nil, Raise makes the ledgers.
 	Usage *usage.Node
+	// Restart bounds the work after a crash. The simulator needs less than the defaults.
+	Restart restart.Limits
 	// IndexBlock is the number of messages in a block of a stream's index. 0 is the default; the
 	// simulator needs less.
 	IndexBlock int
@@ -119,6 +122,7 @@ func Raise(s stage.Stage, p Parts) {
 			Endpoints:    append(p.Config.endpoints(), p.release(l).Endpoint()),
 			Static:       p.Config.Values,
 			ImageChanged: p.ImageChanged,
+			Restart:      replica.Restart,
 			NewPartition: func(id message.PartitionID, l *message.Leadership) func() stage.Actor {
 				o := replica
 				o.ID = id
@@ -194,6 +198,7 @@ func (p *Parts) partitionOptions(l setting.Layers) partition.Options {
 		ReserveTopics:   l.Strings("disk.reserve.topics"),
 		Ledger:          new(bufpool.Ledger),
 		Producers:       p.Usage.Producers,
+		Restart:         restart.New(p.Restart),
 		Rests:           true,
 	}
 }

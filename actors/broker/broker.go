@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/budget"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/restart"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
@@ -43,6 +44,8 @@ type Options struct {
 	NewStream func(id message.PartitionID) func() stage.Actor
 	// ImageChanged is called after each new image is published, and must not block. It may be nil.
 	ImageChanged func()
+	// Restart has the ledgers that this actor shares with the replicas; nil: it shares none.
+	Restart *restart.Node
 }
 
 const (
@@ -110,6 +113,7 @@ type Broker struct {
 	repairQuota  repairQuota
 	fullDisk     fullDisk
 	purger       purger
+	snapshots    snapshotRounds
 }
 
 // localTopic is a topic with replicas on this node, as it was last applied to them.
@@ -125,8 +129,12 @@ type retryRegister struct{}
 
 // New returns a broker that has not registered yet.
 func New(o Options) *Broker {
+	if o.Restart == nil {
+		o.Restart = restart.New(restart.Limits{})
+	}
 	return &Broker{opts: o, layers: setting.Layers{Static: o.Static}, topics: map[message.TopicID]*localTopic{},
 		stoppingReplicas: map[message.TopicID][]int32{},
+		snapshots:        snapshotRounds{ledgers: o.Restart},
 		isrProposals:     isrProposals{inFlight: map[stage.RequestID][]isrProposal{}}, peers: map[message.NodeID]*peerState{},
 		failed: map[message.PartitionID]bool{}, streams: map[message.PartitionID]bool{}}
 }
@@ -172,7 +180,7 @@ func (b *Broker) Receive(c stage.Context) {
 	case *message.PrepareShutdown:
 		b.prepareShutdown(c)
 	case *message.DiskStalled, *message.ProbeDisk, *probeTick, *probeEnded:
-		b.diskProbe.receive(c, b.image, b.layers)
+		b.diskProbe.receive(c, b.image, b.layers, !b.partitionsStarted || b.opts.Restart.Recovery.IsRunning(c.Now()))
 	case *message.FollowerLate, *message.Ping, *message.Pong, *pingTick:
 		b.peerProbe.receive(c, b.image, b.layers)
 	case *stage.Terminated:
@@ -231,6 +239,12 @@ func (b *Broker) receiveForReplicas(c stage.Context) {
 		b.returnQuota(c, m)
 	case *message.PartitionsAltered:
 		b.partitionsAltered(c, m.Codes)
+	case *message.SnapshotsDue:
+		b.snapshots.watch(c)
+	case *snapshotRoundDue:
+		b.snapshots.beginRound(c)
+	case *message.SnapshotSaved:
+		b.snapshots.answered(c)
 	case *retryResign:
 		b.resignLeadership(c, m.partition)
 	default:
@@ -245,6 +259,7 @@ func (b *Broker) start(c stage.Context) {
 		}
 	}
 	b.watermarks.read(c)
+	b.snapshots.watch(c) // an earlier instance may have failed during a round
 }
 
 func (b *Broker) register(c stage.Context) {
@@ -283,8 +298,11 @@ func (b *Broker) registrationRefused(c stage.Context, m *message.BrokerRegistere
 	c.After(registerRetryDelay, &retryRegister{})
 }
 
-// requestFailed handles a request to the controller that timed out or was lost.
+// requestFailed handles a request that timed out or was lost.
 func (b *Broker) requestFailed(c stage.Context) {
+	if b.snapshots.answered(c) {
+		return
+	}
 	switch c.Answers() {
 	case b.registering:
 		b.registering = 0

@@ -38,7 +38,7 @@ type (
 )
 
 // receive handles the messages about probes. img is nil before the first image.
-func (d *diskProbe) receive(c stage.Context, img *image.Image, l setting.Layers) {
+func (d *diskProbe) receive(c stage.Context, img *image.Image, l setting.Layers, isRecovering bool) {
 	switch m := c.Message().(type) {
 	case *message.DiskStalled:
 		if img != nil && img.HasProbations(l) {
@@ -51,6 +51,9 @@ func (d *diskProbe) receive(c stage.Context, img *image.Image, l setting.Layers)
 			d.keepProbing(c)
 		}
 	case *probeTick:
+		if isRecovering {
+			d.prober.Recovering(syncedBytes(c))
+		}
 		report := d.prober.Tick(c.Now().Sub(d.tickedAt))
 		d.tickedAt = time.Time{}
 		if report != nil {

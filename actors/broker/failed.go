@@ -25,6 +25,10 @@ func (b *Broker) replicaFailed(c stage.Context, m *stage.Terminated) {
 	at := m.Address.Partition
 	c.Log().Error("replica failed too often and stays down until this node is restarted", "partition", at, "err", m.Err)
 	b.failed[at] = true
+	// After a panic it may still have its turn to open the log.
+	if next, ok := b.opts.Restart.Recovery.EndOpen(at, c.Now()); ok {
+		c.Send(message.PartitionAt(c.Self().Node, next), &message.OpenLog{})
+	}
 	b.stopCoordinator(c, at, true)
 	b.resignLeadership(c, at)
 }

@@ -157,7 +157,7 @@ func (p *Partition) commitAppended(c stage.Context, l localLog, batch []byte, tr
 	default:
 		p.commits.commit(c, l, nil, trace)
 	}
-	p.producers.saveAfter(c, l, len(batch))
+	p.producers.saveAfter(c, l, &p.commits, len(batch))
 }
 
 // answerVerdict answers a batch that is not appended because it is refused or a duplicate. A

@@ -138,6 +138,7 @@ func (p *Partition) abandonOpening(c stage.Context) {
 	if p.handover == nil {
 		return
 	}
+	p.openTurn.end(c, p.carried)
 	if err := p.handover.Abandon(); err != nil {
 		c.Log().Error("log not closed cleanly", "err", err)
 	}
@@ -150,6 +151,7 @@ func (p *Partition) fail(c stage.Context, err error) {
 	p.refuseWaiting(c, message.KafkaStorageError)
 	p.carried.memory.count(c.Self().Node, nil, 0)
 	p.carried.producers.set(c, 0)
+	p.carried.countScan(c, 0)
 	c.Publish(nil) // the files are closed now: readers wait for the next instance's view
 	p.closeRetired(c)
 	p.abandonOpening(c)

@@ -82,9 +82,16 @@ func (k *commits) scheduleFlush(c stage.Context, l localLog, bytes int64) {
 		k.commit(c, l, nil, message.Trace{})
 		return
 	}
-	if !k.flushScheduled && t.FlushMillis < int64(timerDelayMax/time.Millisecond) {
+	if t.FlushMillis < int64(timerDelayMax/time.Millisecond) {
+		k.flushWithin(c, l, time.Duration(t.FlushMillis)*time.Millisecond)
+	}
+}
+
+// flushWithin starts the timer of a flush, unless it runs or all appends have their Commit.
+func (k *commits) flushWithin(c stage.Context, l localLog, delay time.Duration) {
+	if !k.flushScheduled && k.flushedTo < l.End() {
 		k.flushScheduled = true
-		k.flushTimer = c.After(time.Duration(t.FlushMillis)*time.Millisecond, &flush{})
+		k.flushTimer = c.After(delay, &flush{})
 	}
 }
 

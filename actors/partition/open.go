@@ -32,6 +32,7 @@ func (p *Partition) start(c stage.Context) {
 		p.carried.Disk = message.DiskAt(c.Self().Node)
 	}
 	p.commits.newIncarnation(c, p.carried)
+	p.openTurn.end(c, p.carried) // an earlier instance may have panicked
 	p.replica = replica.New(c.Self().Node, p.carried.Leadership)
 	if p.carried.unproven {
 		p.replica.Doubt()
@@ -115,7 +116,7 @@ func (p *Partition) unreadableBatches(c stage.Context) *log.Unreadable {
 	return p.carried.unreadable
 }
 
-// openLog opens the log off the actor; an openedLog comes back.
+// openLog opens the log off the actor, when it is its turn; an openedLog comes back.
 func (p *Partition) openLog(c stage.Context) {
 	p.phase = opening
 	p.handover = new(log.Handover)
@@ -126,14 +127,12 @@ func (p *Partition) openLog(c stage.Context) {
 		CountsAborts: countsAborts(c)}
 	p.recovered = message.Recovered{RecoveryPoint: r.RecoveryPoint, LogStart: r.LogStart}
 	loader := &producers.Loader{Ledger: p.carried.Producers, Now: now}
-	to, pass := p.handover, p.carried.pass
-	p.carried.pass = nil
-	c.Offload(openCost, func() any {
-		if pass != nil { // an earlier instance's pass may be using the files
-			_ = pass.Close() // opening the log deletes its leftovers
-		}
-		return openAndReplay(fs, options, r.Entries, loader).handOver(to)
-	})
+	to := p.handover
+	p.openTurn = openTurn{
+		work:       func() any { return openAndReplay(fs, options, r.Entries, loader).handOver(to) },
+		isRecovery: p.carried.instances == 1 && !p.reopened && (p.carried.unproven || len(r.Entries) > 0),
+	}
+	p.openTurn.begin(c, p.carried)
 }
 
 // countsAborts reports whether every release that may open the log reads indexes with that count.
@@ -184,6 +183,7 @@ func (f *openedLog) handOver(to *log.Handover) *openedLog {
 
 // logOpened takes the log over and serves the requests that waited for it.
 func (p *Partition) logOpened(c stage.Context, f *openedLog) {
+	p.openTurn.end(c, p.carried)
 	p.handover = nil
 	p.log = f.log
 	switch {

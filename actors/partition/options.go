@@ -2,9 +2,11 @@ package partition
 
 import (
 	"cmp"
+	"math"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/restart"
 	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/partition/producers"
 	"github.com/troupe-broker/troupe/actors/stage"
@@ -39,6 +41,8 @@ type Options struct {
 	Ledger *bufpool.Ledger
 	// Producers counts and limits the producers of all replicas of the node; nil: there is no limit.
 	Producers *usage.Producers
+	// Restart has the ledgers that bound the node's restart; nil: those of this replica alone.
+	Restart *restart.Node
 	// Rests lets followers rest and replicas become dormant. All nodes must have the same value.
 	Rests bool
 }
@@ -51,6 +55,9 @@ func (o Options) withDefaults() Options {
 	if o.Ledger == nil {
 		o.Ledger = new(bufpool.Ledger)
 	}
+	if o.Restart == nil {
+		o.Restart = restart.New(restart.Limits{})
+	}
 	return o
 }
 
@@ -61,6 +68,7 @@ func New(o Options) func() stage.Actor {
 	shared := &carried{Options: o.withDefaults(), committed: o.Leadership.Committed, unproven: o.Leadership.FromDisk}
 	shared.memory = memory{limit: shared.MemoryBytes, ledger: shared.Ledger}
 	shared.producers.ledger = o.Producers
+	shared.leastLag = math.MaxInt64
 	return func() stage.Actor { return &Partition{carried: shared, activity: new(activity)} }
 }
 
@@ -72,6 +80,12 @@ type carried struct {
 	memory memory
 	// producers is its entry in the ledger of producers, in the same way.
 	producers producerAccount
+	// scanBytes is its entry in the ledger of what a start would read.
+	scanBytes int64
+	// appendedBytes were appended since that entry was set.
+	appendedBytes int64
+	// leastLag is the fewest records that this follower has lacked while it was unproven.
+	leastLag int64
 	// suspect: a sync has failed, and none of this log has succeeded since.
 	suspect     bool
 	proposedISR *message.NewISR // the last proposal

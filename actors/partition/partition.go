@@ -72,6 +72,8 @@ type activity struct {
 	log *log.Log
 	// handover takes the log while it is being opened or truncated off the actor; else nil.
 	handover *log.Handover
+	// openTurn waits for the node's turn to open the log.
+	openTurn openTurn
 	// retired is closed at the next sweep. Until then its views may be in use.
 	retired *log.Log
 	// usedSinceSweep: the log was written or watched since the last sweep, and stays open.
@@ -161,7 +163,7 @@ type request struct {
 // Messages of the partition to itself.
 type (
 	advanceHighWatermark struct{} // a burst of appends is in the page cache
-	flush                struct{} // flush.ms has passed
+	flush                struct{} // flush.ms has passed, or the delay after a snapshot
 	retryOpen            struct{} // the shortage may be over
 	refetch              struct{} // the leader may answer now
 	updateFollowers      struct{} // followers do not know the high watermark yet
@@ -196,6 +198,11 @@ func (p *Partition) Receive(c stage.Context) {
 		p.advanceComparison(c)
 	}
 	p.carried.memory.count(c.Self().Node, p.followers.fetches, p.fetcher.heldBytes)
+	scanBytes := int64(0)
+	if p.phase == open {
+		scanBytes = p.producers.advanceSnapshot(c, localLog{Log: p.log, carried: p.carried}, &p.replica)
+	}
+	p.carried.countScan(c, scanBytes)
 	switch account := &p.carried.producers; {
 	case p.phase != open:
 		account.set(c, 0)
@@ -218,8 +225,15 @@ func (p *Partition) dispatch(c stage.Context) {
 		p.start(c)
 	case *message.Recovered:
 		p.recoveryReceived(c, m)
+	case *message.OpenLog:
+		p.openTurn.begin(c, p.carried)
 	case *openedLog:
 		p.logOpened(c, m)
+	case *message.SaveSnapshot:
+		p.carried.scanBytes = -1 // the broker actor has taken the entry, so it is set again
+		p.producers.stage(c, p.localLog(), &p.commits, c.Caller())
+	case *snapshotSynced:
+		p.producers.synced(c, p.localLog(), m)
 	case *message.Append, *message.WatchLog, *message.DeleteRecords, *message.DescribeProducers, *message.Sweep,
 		*message.ReplicaFetch, *message.FollowerDiskFull, *message.RepairFetch, *message.WriteTxnMarker,
 		*message.RestoreBatches, *message.MirrorBatches, *abortMirrored, *message.RefillFetch:

@@ -16,9 +16,9 @@ import (
 )
 
 // The state of a partition's producers is saved in a small file beside the segments. It is written
-// as a whole and never synced: if it is lost or torn, the log is read from its start instead. The
-// snapshot may be ahead of what is durable. If the log ends before the snapshot's offset after a
-// crash, the snapshot is deleted durably before anything is appended.
+// as a whole and need not be synced: if it is lost or torn, the log is read from its start instead.
+// The snapshot may be ahead of what is durable. If the log ends before the snapshot's offset after
+// a crash, the snapshot is deleted durably before anything is appended.
 const (
 	snapshotName    = "producers.snapshot"
 	newSnapshotName = "producers.snapshot.new"
@@ -26,8 +26,8 @@ const (
 	// the first. It is synced, and is never from before the log start. Only what it has below the
 	// log start is used, so it outlasts truncations.
 	tieredSnapshotName = "producers.tiered"
-	// snapshotEveryBytes is how much may be appended until the next snapshot. It also bounds what
-	// has to be read when the log is opened.
+	// snapshotEveryBytes is how much may be appended until the next snapshot, whatever the node's
+	// budget has left. It bounds what one log reads after a truncation.
 	snapshotEveryBytes = 16 << 20
 	// snapshotMinBytes is how much must be new for a snapshot when a log is closed. Reading less
 	// costs the next start next to nothing. With many partitions, the files that are written are
@@ -42,6 +42,10 @@ type logProducers struct {
 	producers.Producers
 	// bytesSinceSnapshot are the bytes in the log that the last snapshot does not cover.
 	bytesSinceSnapshot int64
+	// staged is a snapshot on its way; nil if there is none.
+	staged *stagedSnapshot
+	// skippedBytes is what a snapshot would have saved that could not be written.
+	skippedBytes int64
 	// incomplete: damage may have hidden batches of producers. No snapshot is written then.
 	incomplete bool
 	// damageEnd is the offset after the first such damage.
@@ -52,15 +56,6 @@ type logProducers struct {
 	leftOut producers.Evicted
 }
 
-// saveAfter counts appended bytes, and writes a snapshot once there are enough. With many
-// producers a snapshot costs more and is written less often.
-func (k *logProducers) saveAfter(c stage.Context, l localLog, bytes int) {
-	k.bytesSinceSnapshot += int64(bytes)
-	if k.bytesSinceSnapshot >= snapshotEveryBytes+int64(k.Len())*1024 {
-		k.save(c, l)
-	}
-}
-
 // save writes a snapshot if anything was appended or evicted since the last one. A failure only
 // makes the next start slower.
 //
@@ -69,6 +64,8 @@ func (k *logProducers) saveAfter(c stage.Context, l localLog, bytes int) {
 func (k *logProducers) save(c stage.Context, l localLog) {
 	if (k.bytesSinceSnapshot > 0 || k.evictedSinceSnapshot > 0) && !k.incomplete {
 		k.write(c, l, snapshotName)
+		k.staged = nil
+		k.skippedBytes = 0
 		k.bytesSinceSnapshot = 0
 		k.evictedSinceSnapshot = 0
 	}
@@ -98,8 +95,12 @@ func (k *logProducers) resumeSnapshots(c stage.Context, l localLog, damaged []lo
 
 func (k *logProducers) write(c stage.Context, l localLog, name string) {
 	if err := writeSnapshot(c.FS(), l.carried.ID.Dir(), name, k.Snapshot(l.End())); err != nil {
-		c.Log().Warn("producer snapshot not written; the next start reads more of the log", "err", err)
+		warnOfSnapshot(c, err)
 	}
+}
+
+func warnOfSnapshot(c stage.Context, err error) {
+	c.Log().Warn("producer snapshot not written; the next start reads more of the log", "err", err)
 }
 
 // attach adds the producers to an answer that has a follower of a tiered partition start again.

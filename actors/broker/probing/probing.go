@@ -2,6 +2,10 @@
 //
 // Probes count time in ticks. So neither a jump of the clock nor a process that does not get to run
 // looks like a disk that hangs.
+//
+// A node that recovers from its start keeps its disk busy, so slow probes prove nothing then. Its
+// reports have no span, which a verdict on a slow disk needs, and show a long wait only if no
+// append is synced either. Their times stay true, because other disks are compared with this one.
 package probing
 
 import (
@@ -24,6 +28,10 @@ const (
 	atLength = 30 * time.Second
 	// stuckRound is how long a round may take although probes succeed.
 	stuckRound = 15 * time.Second
+	// During a recovery, a report shows a wait of at most excusedWait, which is no hang, until nothing
+	// has been synced for stuckRecovery.
+	excusedWait   = time.Second
+	stuckRecovery = 5 * time.Second
 	// latestProbes is the number of probes in DiskReport.Latest.
 	latestProbes = 4
 	// schedulings is how often a probe has to wait for a processor.
@@ -42,6 +50,11 @@ type Prober struct {
 	round, roundAt time.Duration
 	// lateness is the average delay of recent ticks.
 	lateness time.Duration
+	// recoveringAt is the last tick of a recovery; 0 if there was none.
+	recoveringAt time.Duration
+	// syncedBytes has not changed since syncedAt. Both are known only during a recovery.
+	syncedBytes int64
+	syncedAt    time.Duration
 	// samples are the probes of the window, the oldest first.
 	samples []sample
 }
@@ -61,6 +74,15 @@ func (p *Prober) Suspect(round time.Duration) {
 	if round > 0 {
 		p.round = min(round, p.now)
 		p.roundAt = p.now
+	}
+}
+
+// Recovering is called before each Tick while the node recovers from its start.
+func (p *Prober) Recovering(syncedBytes int64) {
+	p.recoveringAt = p.now + Tick
+	if syncedBytes != p.syncedBytes {
+		p.syncedBytes = syncedBytes
+		p.syncedAt = p.now
 	}
 }
 
@@ -100,12 +122,15 @@ func (p *Prober) Tick(elapsed time.Duration) *message.DiskReport {
 
 func (p *Prober) report() *message.DiskReport {
 	n := len(p.samples)
-	r := &message.DiskReport{Probes: int32(n), Span: min(p.now, window)}
+	r := &message.DiskReport{Probes: int32(n), Span: min(p.now-p.recoveringAt, window)}
 	if p.running {
 		r.Waiting = p.now - p.startedAt
 	}
 	if p.round >= stuckRound && p.now-p.roundAt <= time.Second {
 		r.Waiting = max(r.Waiting, p.round)
+	}
+	if p.recoveringAt == p.now && min(r.Waiting, p.now-p.syncedAt) < stuckRecovery {
+		r.Waiting = min(r.Waiting, excusedWait)
 	}
 	r.Suspect = p.now < p.suspectedUntil || r.Waiting >= time.Second
 	if n == 0 {

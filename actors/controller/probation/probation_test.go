@@ -36,6 +36,8 @@ type machine struct {
 	// starved is how long the process waits for a processor each time.
 	starved        time.Duration
 	bytesPerSecond int64
+	// recovers is for how long the node recovers from its start.
+	recovers time.Duration
 
 	prober       probing.Prober
 	took, endsAt time.Duration
@@ -52,6 +54,9 @@ func (m *machine) tick(now time.Duration, random *rand.Rand) *message.DiskReport
 	}
 	if now <= m.endsAt && m.endsAt < now+probing.Tick {
 		m.prober.ProbeEnded(m.took, m.bytesPerSecond*now.Milliseconds()/1000)
+	}
+	if now < m.recovers {
+		m.prober.Recovering(m.bytesPerSecond * now.Milliseconds() / 1000)
 	}
 	return m.prober.Tick(probing.Tick + m.starved)
 }
@@ -95,6 +100,28 @@ func TestOnlyADiskFarSlowerThanItsPeersIsSick(t *testing.T) {
 		"stalls on a lone disk": {first: stalling(0.2), others: quick},
 		"a starved processor":   {first: machine{usual: 2 * ms, starved: 200 * ms}, others: quick},
 		"more traffic":          {first: machine{usual: 300 * ms, bytesPerSecond: 100 << 20}, others: quick},
+	} {
+		got := firstChange(threeNodes(t), [3]machine{c.first, c.others, c.others}, time.Time{})
+		if got.Reason != c.want || got.Node != 0 {
+			t.Errorf("%s: %+v, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestARecoveryExcusesOnlyADiskThatWorks(t *testing.T) {
+	const always = time.Hour
+	quick, hanging := machine{usual: 2 * ms}, machine{usual: time.Hour}
+	for name, c := range map[string]struct {
+		first, others machine
+		want          message.ProbationReason
+	}{
+		"busy":               {first: machine{usual: 300 * ms, recovers: always}, others: quick},
+		"a long queue":       {first: machine{usual: 4000 * ms, recovers: always}, others: quick},
+		"a queue that moves": {first: machine{usual: 9000 * ms, recovers: always, bytesPerSecond: 1000}, others: quick},
+
+		"hangs":                   {machine{usual: time.Hour, recovers: always}, quick, message.DiskHangs},
+		"stays slow":              {machine{usual: 300 * ms, recovers: time.Minute}, quick, message.DiskSlow},
+		"hangs beside recoveries": {hanging, machine{usual: 300 * ms, recovers: always}, message.DiskHangs},
 	} {
 		got := firstChange(threeNodes(t), [3]machine{c.first, c.others, c.others}, time.Time{})
 		if got.Reason != c.want || got.Node != 0 {
