@@ -71,6 +71,7 @@ func (t *trial) run() {
 	t.removeDrainedNode()
 	t.auditAndRecover()
 	t.loseEachRack()
+	t.crashAndRecover()
 }
 
 // setUp starts the nodes and creates the topics.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/restart"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/sim/check"
@@ -31,6 +32,10 @@ type Scenario struct {
 	Racks *Racks `json:",omitempty"`
 	// Lasting is nil in a world whose faults all pass.
 	Lasting *Lasting `json:",omitempty"`
+	// Restart has smaller limits than those of a real node; nil: it has not.
+	Restart *restart.Limits `json:",omitempty"`
+	// Crash is nil unless the run ends with one. It needs Restart.
+	Crash *Crash `json:",omitempty"`
 	// Old is a node with an older release; nil if there is none.
 	Old *OldRelease `json:",omitempty"`
 	// Schemas is the topic _schemas in a world with a schema registry. Without replicas the registry

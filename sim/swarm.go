@@ -42,6 +42,7 @@ func DrawSwarm(seed uint64, nodes int, mix Mix) *Scenario {
 		{WithLastingFault, s.drawMaintenance},
 		{WithPassingFaults, s.needEveryReplica},
 		{WithPassingFaults, s.addBacklog},
+		{0, s.drawRestart},
 	} {
 		if mix.Has(step.needs) {
 			step.draw(stream(seed, fmt.Sprint("swarm/", i)))

@@ -35,6 +35,7 @@ type trial struct {
 	tiers      *tierChecker  // likewise
 	queues     *queueChecker // nil in a world without share groups
 	lasting    *lastingRun   // nil in a world without a lasting fault
+	crash      *crashRun     // nil before the scenario's Crash
 	hasGroups  bool          // the scenario has consumer groups
 	topics     []*check.Topic
 	clients    []workload.Client
@@ -97,6 +98,9 @@ func newTrial(s *Scenario, o Options) (*trial, error) {
 	if s.Lasting != nil {
 		options.Mesh.SilenceMin = realSilence
 	}
+	if s.Restart != nil {
+		options.Restart = *s.Restart
+	}
 	options.Schemas = s.Schemas != nil
 	options.Log = slog.New(&logHandler{trial: t})
 	if o.Trace != nil && o.Messages {
@@ -131,9 +135,13 @@ func (t *trial) addHosts() error {
 		if id > 1 {
 			name = fmt.Sprintf("disk-%d", id)
 		}
-		disk := vfs.MemoryOptions{Rand: t.World.Rand(name), FullAtSync: s.Disk.FullAtSync, Trace: func(op vfs.Op, path string, _ int64, _ int, err error) {
+		disk := vfs.MemoryOptions{Rand: t.World.Rand(name), FullAtSync: s.Disk.FullAtSync}
+		disk.Trace = func(op vfs.Op, path string, at int64, bytes int, err error) {
+			if op == vfs.OpRead {
+				t.crash.noteRead(h, path, at, bytes)
+			}
 			t.nemesis.noteDiskOperation(h, name, op, path, err)
-		}}
+		}
 		var err error
 		h.Node, err = t.Add(id, s.Broker, disk)
 		if err != nil {

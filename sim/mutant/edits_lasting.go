@@ -1,6 +1,6 @@
 package mutant
 
-// lastingEdits plant bugs in the handling of full disks, sick nodes and cut links.
+// lastingEdits plant bugs in the handling of full disks, sick nodes, restarts and cut links.
 var lastingEdits = []edit{
 	{"persistence/vfs/ballast.go", `if spare <= 0 {`, `if spare <= 0 || planted.Is("ballast-kept") {`},
 	{"persistence/vfs/space.go", `case free >= l.reserve+l.reserve/resumeShare:`,
@@ -34,6 +34,18 @@ case isSlow(own) && (j.mostPeers(n, outrunsSlow) || planted.Is("slow-peers-ignor
 		`j.trailsPeers(id, isStillSlower) && !planted.Is("slow-follower-returns"):`},
 	{"actors/controller/probation/probation.go", `if j.hasMostCuts(id) {`,
 		`if j.hasMostCuts(id) && !planted.Is("cut-link-ignored") {`},
+
+	{"actors/broker/snapshots.go", `if s.pace == nil {`, `if s.pace == nil && !planted.Is("budget-ignored") {`},
+	{"persistence/log/active_index.go", `if l.UnindexedBytes() == 0 {`, `
+if planted.Is("active-index-unsaved") && l.active() != nil {
+	l.active().covered = l.activeSize
+}
+if l.UnindexedBytes() == 0 {
+`},
+	{"actors/broker/disk_probe.go", `if isRecovering {`,
+		`if (isRecovering || planted.Is("recovery-never-ends")) && !planted.Is("recovery-counts-as-sick") {`},
+	{"actors/broker/probing/probing.go", `min(r.Waiting, p.now-p.syncedAt) < stuckRecovery {`,
+		`(min(r.Waiting, p.now-p.syncedAt) < stuckRecovery || planted.Is("recovery-hides-hang")) {`},
 
 	{"transport/kafka/produce_deposed.go", `if isSuspect {`, `if isSuspect && !planted.Is("producer-kept-waiting") {`},
 	{"transport/kafka/send_away_fetch.go", `if !isAtEnd || !f.mayBeBehind(p) {`,

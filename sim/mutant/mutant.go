@@ -372,6 +372,12 @@ var All = []Mutant{
 	{"client-not-referred", Lasting, "A node without a lease keeps naming itself as the leader."},
 	{"nats-client-kept", Lasting, "A node without a lease keeps its NATS clients."},
 
+	{"budget-ignored", Swarm, "Only a log's own bytes lead to a snapshot, and never those of the node."},
+	{"active-index-unsaved", Swarm, "A snapshot leaves out the index, so a start reads the whole last segment."},
+	{"recovery-counts-as-sick", Swarm, "A node is put on probation for the disk that its recovery keeps busy."},
+	{"recovery-hides-hang", Swarm, "A disk that hangs during a recovery goes unnoticed."},
+	{"recovery-never-ends", Swarm, "A slow disk is excused long after the recovery."},
+
 	{"hole-passes-for-compaction", Swarm, "A lost segment of a compacted log goes unnoticed."},
 	{"damaged-follower-stays", Swarm, "A follower that has lost a segment never copies the log anew."},
 	{"needed-replica-stays-damaged", Swarm, "A replica that min.insync.replicas needs never gets a lost segment back."},

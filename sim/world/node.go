@@ -155,7 +155,8 @@ func (n *Node) Start() error {
 	node.Raise(s, node.Parts{Config: n.config, Parallel: 1, RoundBytes: roundBytes, BulkBytes: bulkBytes,
 		NoZerosAhead: n.world.opts.NoZerosAhead, IndexBlock: indexBlock, Tails: n.world.opts.tails(),
 		PartSequences: partSequences, Contacts: n.cluster.contacts(), Directory: n.Directory(), MemoryBytes: memoryLimit(n.world.opts.Seed),
-		Parser: parser, Validator: validator, Store: n.Store, Level: n.Level, Version: "simulated", ImageChanged: n.imageChanged()})
+		Parser: parser, Validator: validator, Store: n.Store, Level: n.Level, Version: "simulated",
+		ImageChanged: n.imageChanged(), Restart: n.world.opts.Restart})
 	n.world.Net.Open(s, n.connectionOptions(validator), login, n.connectionLimits())
 	n.awaitServing(s)
 	return nil

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/restart"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/sim/network"
 )
@@ -36,6 +37,8 @@ type Options struct {
 	NoZerosAhead bool
 	// NoTails has every append written to its file at once.
 	NoTails bool
+	// Restart bounds the work of each node after a crash.
+	Restart restart.Limits
 	// Schemas gives every node a registry actor.
 	Schemas bool
 	// Log gets the nodes' log records; nil discards them.
