@@ -107,6 +107,7 @@ func (p *peerProbe) tick(c stage.Context, img *image.Image, l setting.Layers) {
 		}
 		if p.pings[b.ID] == nil {
 			p.pings[b.ID] = new(probing.Pings)
+			p.pings[b.ID].Observe(b.Incarnation, img.CatchingUp(b.ID))
 		}
 		p.pings[b.ID].Sent(p.ticks, c.Now())
 		c.Send(message.BrokerAt(b.ID), &message.Ping{Number: p.ticks})
@@ -117,6 +118,7 @@ func (p *peerProbe) tick(c stage.Context, img *image.Image, l setting.Layers) {
 func (p *peerProbe) sendReport(c stage.Context, img *image.Image) {
 	var peers []message.PeerDelay
 	for _, n := range slices.Sorted(maps.Keys(p.pings)) {
+		p.pings[n].Observe(img.Broker(n).Incarnation, img.CatchingUp(n))
 		if d, ok := p.pings[n].Delay(c.Link(n).RoundTrip, c.Now()); ok {
 			d.Node = n
 			d.IsLate = p.lateUntil[n] > 0

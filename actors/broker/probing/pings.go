@@ -15,7 +15,21 @@ const (
 )
 
 // Pings are the latest pings to one node, the oldest first.
-type Pings struct{ sent []ping }
+type Pings struct {
+	sent []ping
+	// incarnation is the process that got them.
+	incarnation message.TopicID
+	// leastBehind is the fewest replicas that this process was seen to have outside of their ISRs.
+	leastBehind int
+}
+
+// Observe drops the pings that say nothing about the node's health: those to an earlier process,
+// and those during its recovery. A node recovers while ever fewer of its replicas are behind.
+func (p *Pings) Observe(incarnation message.TopicID, behind int) {
+	if incarnation != p.incarnation || behind < p.leastBehind {
+		*p = Pings{incarnation: incarnation, leastBehind: behind}
+	}
+}
 
 type ping struct {
 	number      int64
