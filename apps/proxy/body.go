@@ -55,3 +55,12 @@ func readBody(x *exchange) (body []byte, err error) {
 	}
 	return body, nil
 }
+
+// discardBody reads the rest of a refused request. Many clients read no response before they have
+// sent everything, and would report a broken pipe. One that waits for 100 Continue sends nothing.
+func discardBody(r *http.Request) {
+	const discardedBytesMax = 16 * bodyBytesMax
+	if r.Header.Get("Expect") == "" && r.ContentLength <= discardedBytesMax {
+		_, _ = io.CopyN(io.Discard, r.Body, discardedBytesMax) // the response follows either way
+	}
+}

@@ -16,7 +16,9 @@ import (
 
 // KafkaOptions returns the options of every caller's client.
 func KafkaOptions() []kgo.Opt {
-	return []kgo.Opt{kgo.ClientID("troupe-proxy"), kgo.DisableClientMetrics(), kgo.DialTimeout(2 * time.Second),
+	// The default partitioner stays with a partition for 64 KiB, which are hundreds of small requests.
+	return []kgo.Opt{kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)),
+		kgo.ClientID("troupe-proxy"), kgo.DisableClientMetrics(), kgo.DialTimeout(2 * time.Second),
 		kgo.RetryTimeout(5 * time.Second), kgo.FetchMaxBytes(bodyBytesMax), kgo.BrokerMaxReadBytes(batchBytesMax)}
 }
 

@@ -39,11 +39,13 @@ var embeddings = map[string]*embedding{
 const embeddingNames = "json, binary, text, avro, jsonschema or protobuf"
 
 // embeddingIn returns the first format in a Content-Type or Accept header; nil if there is none.
+// Version 1 has the same records as version 2.
 func embeddingIn(header string) *embedding {
 	for entry := range strings.SplitSeq(strings.ToLower(header), ",") {
 		entry, _, _ = strings.Cut(entry, ";")
 		entry, isKafka := strings.CutPrefix(strings.TrimSpace(entry), "application/vnd.kafka.")
-		if name, isV2 := strings.CutSuffix(entry, ".v2+json"); isKafka && isV2 && embeddings[name] != nil {
+		name, version, _ := strings.Cut(entry, ".")
+		if isKafka && (version == "v2+json" || version == "v1+json") && embeddings[name] != nil {
 			return embeddings[name]
 		}
 	}
@@ -60,11 +62,14 @@ func fromText(given []byte) ([]byte, error) {
 	return jsontext.AppendUnquote(nil, given)
 }
 
-// fromBase64 needs no padding, and skips the line breaks of the base64 command.
+var strictBase64 = base64.RawStdEncoding.Strict()
+
+// fromBase64 needs no padding, and skips the line breaks of the base64 command. It refuses unused
+// bits that no encoder sets, since plain "user42" and "user43" would become the same bytes.
 func fromBase64(given []byte) ([]byte, error) {
 	data, err := fromText(given)
 	if err == nil {
-		data, err = base64.RawStdEncoding.AppendDecode([]byte{}, bytes.TrimRight(data, "=\r\n"))
+		data, err = strictBase64.AppendDecode([]byte{}, bytes.TrimRight(data, "=\r\n"))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%.50s is not a string in Base64", given)

@@ -62,4 +62,7 @@ func (l *lease) spend(size int) error {
 	return nil
 }
 
-func (l *lease) release() { l.from.Release(int64(l.held)) }
+func (l *lease) release() {
+	l.from.Release(int64(l.held))
+	l.held = 0
+}

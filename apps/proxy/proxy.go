@@ -100,7 +100,9 @@ func New(o Options) (*Proxy, error) {
 		"GET " + topic + "/partitions":  p.route("metadata", others, asJSON(listPartitions)),
 		"GET " + partition:              p.route("metadata", others, asJSON(showPartition)),
 		"GET " + partition + "/offsets": p.route("metadata", others, asJSON(showOffsets)),
-		"GET /healthz":                  func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "alive") },
+		"GET /healthz":                  serveHealth,
+		"GET /healthy":                  serveHealth, // Strimzi's probes use this and the next
+		"GET /ready":                    p.monitor.serveReadiness,
 		"GET /readyz":                   p.monitor.serveReadiness,
 		"GET /metrics":                  p.monitor.serveMetrics,
 		"GET /openapi.json":             answer("application/json", openAPI),
@@ -129,6 +131,10 @@ func (p *Proxy) route(operation string, slots *callers.Slots, serve func(*exchan
 		defer x.memory.release()
 		if err := p.admit(x, slots, serve); err != nil {
 			failure := problemOf(err)
+			if x.caller != nil {
+				x.memory.release()
+				discardBody(r)
+			}
 			failure.ServeHTTP(w, r)
 			status = failure.status()
 		}
@@ -162,6 +168,8 @@ func (p *Proxy) admit(x *exchange, slots *callers.Slots, serve func(*exchange) e
 func brokerContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), brokerTimeout)
 }
+
+func serveHealth(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "alive") }
 
 func answer(contentType string, body []byte) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) { respond(w, http.StatusOK, contentType, body) }

@@ -25,6 +25,8 @@ const (
 	// recordOverhead is about the memory of a record in the producer and in the response.
 	recordOverhead = 1 << 10
 	headerOverhead = 128
+	// secondsMin is a Unix time of the year 2001.
+	secondsMin = 1_000_000_000
 
 	exampleBody = `{"records":[{"key":...,"value":...}]}`
 )
@@ -118,6 +120,9 @@ func (p *parser) record(r *link.Outgoing) error {
 		case "timestamp":
 			n, err = p.number(name, math.MaxInt64/int64(time.Millisecond)) // franz-go uses nanoseconds
 			r.Time = time.UnixMilli(n)
+			if secondsMin <= n && n < 10*secondsMin {
+				err = problemf(codeInvalid, "timestamp %d looks like seconds, and would be in 1970: send milliseconds", n)
+			}
 		default:
 			err = p.array(name, headerOverhead, func() error { return p.header(r) })
 		}

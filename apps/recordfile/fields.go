@@ -78,7 +78,7 @@ func (f fields) content(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	decoded, err := base64.StdEncoding.AppendDecode([]byte{}, encoded)
+	decoded, err := base64.StdEncoding.Strict().AppendDecode([]byte{}, encoded)
 	if err != nil {
 		return nil, fmt.Errorf("%s_base64: %w", name, err)
 	}

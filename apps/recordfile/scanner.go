@@ -1,4 +1,5 @@
-// Package recordfile reads the records that "troupe consume --json" and "kcat -J" print.
+// Package recordfile has the forms of records in files: those that "troupe consume" prints, and those
+// that "troupe produce --json" reads.
 //
 // A Scanner splits a file into JSON objects, and a Parser turns each object into a record.
 package recordfile

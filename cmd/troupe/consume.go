@@ -38,6 +38,7 @@ type consumeFlags struct {
 	committed  bool
 	registry   registryFlags
 	raw, exact bool
+	newGroup   bool
 }
 
 func newConsume() *cobra.Command {
@@ -77,10 +78,11 @@ stored, and the first such record causes a warning. --json adds key_schema_id an
 	s.registry.flag(c, &s.clusterAddress, brokersLogin)
 	f := c.Flags()
 	f.BoolVar(&s.raw, "raw", false, "print records as stored, without decoding them through the schema registry")
-	f.StringVar(&s.from, "from", "end", "where to start: start, end, an offset or a time")
+	f.StringVar(&s.from, "from", "end", "where to start: start, end, an offset or a time; with --until-end or --to the default is start")
 	f.StringVar(&s.to, "to", "", "stop before this offset or time")
 	f.StringVarP(&s.group, "group", "g", "", "read as a member of this `group`")
 	f.StringVar(&s.queue, "queue", "", "read as a member of this share `group`")
+	f.BoolVar(&s.newGroup, "new-group", false, newGroupHelp)
 	f.StringVar(&s.ack, "ack", "accept", "with --queue, how to acknowledge each printed record: accept, release or reject")
 	f.BoolVar(&s.untilEnd, "until-end", false, "exit at the current end of the topic")
 	f.Int32SliceVar(&s.partitions, "partition", nil, "only these partitions")
@@ -99,7 +101,7 @@ func (s *consumeFlags) run(c *cobra.Command, topic string) error {
 		}
 		s.format = "json"
 	}
-	format, err := parseFormat(s.format)
+	format, formatName, err := parseFormat(s.format)
 	if err != nil {
 		return err
 	}
@@ -108,6 +110,9 @@ func (s *consumeFlags) run(c *cobra.Command, topic string) error {
 			return usagef("--until-end and --to are two different ends: choose one")
 		}
 		s.to = "end"
+	}
+	if s.to != "" && !c.Flags().Changed("from") {
+		s.from = "start"
 	}
 	topic, s.partitions, err = withPartition(topic, s.partitions)
 	if err != nil {
@@ -126,7 +131,7 @@ func (s *consumeFlags) run(c *cobra.Command, topic string) error {
 	defer unread()
 	if decoder != nil {
 		decoder.isExact = s.exact
-		format = decoder.format(ctx, format, s.format)
+		format = decoder.format(ctx, format, formatName)
 	}
 	format = format.forOutput(c.OutOrStdout())
 	r := &recordPrinter{remaining: s.count, limited: s.count > 0, out: bufio.NewWriterSize(c.OutOrStdout(), 1<<16), format: format}
@@ -165,6 +170,12 @@ func (s *consumeFlags) decoder(topic string, problems io.Writer) (*recordDecoder
 
 // begin reads as a member of a group, or from partitions.
 func (s *consumeFlags) begin(ctx context.Context, topic string, r *recordPrinter) (err error) {
+	if name := s.group + s.queue; name != "" && !s.newGroup {
+		err := s.withAdmin(ctx, func(a *kadm.Client) error { return refuseMisspeltGroup(ctx, a, name) })
+		if err != nil {
+			return err
+		}
+	}
 	if s.queue != "" {
 		return s.runQueue(ctx, topic, r)
 	}
@@ -260,6 +271,9 @@ func (s *consumeFlags) keepChosen(topic string, ranges map[int32]*offsetRange) e
 func (s *consumeFlags) read(ctx context.Context, topic string, r *recordPrinter) error {
 	offsets := map[int32]kgo.Offset{}
 	for p, span := range r.ranges {
+		if span.end > span.written && span.open() {
+			printEscaped(s.wait.out, "troupe: %s/%d ends at offset %d, so --to %s waits for more records\n", topic, p, span.written, s.to)
+		}
 		if span.open() {
 			offsets[p] = span.begin
 			r.open++
@@ -290,6 +304,8 @@ type offsetRange struct {
 	begin kgo.Offset // where the client begins
 	next  int64      // the first offset that is not read yet; -1: not known
 	end   int64      // the first offset that is not wanted; -1: none
+	// written is the partition's end offset at the start of the command.
+	written int64
 }
 
 func (s *offsetRange) open() bool { return s.end < 0 || s.next < s.end }

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/apps/recordfile"
-	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
@@ -38,17 +37,6 @@ type partDecoder struct {
 	buffer []byte
 }
 
-// decodedPart is a key or a value. The zero value stands for one that names no schema.
-type decodedPart struct {
-	// json is valid until the next record is decoded.
-	json []byte
-	id   wire.SchemaID
-	err  error
-	recordfile.Remainder
-	// schemaHash lets "produce --json" notice that id means another schema in its registry.
-	schemaHash string
-}
-
 // outagePause is how long records with unknown schemas are printed as they are stored, after the
 // registry has not answered.
 const outagePause = 10 * time.Second
@@ -58,35 +46,34 @@ func newRecordDecoder(client *rest.Client, topic string, problems io.Writer) *re
 		key: partDecoder{name: "key", subject: topic + "-key"}, value: partDecoder{name: "value", subject: topic + "-value"}}
 }
 
-// format returns a format that decodes each record. plain is the format for name, the value of
-// --format.
+// format returns a format that decodes each record. plain and name are the results of parseFormat.
 func (d *recordDecoder) format(ctx context.Context, plain format, name string) format {
 	d.asJSON = name == "json"
-	both := d.asJSON || name == "key-value"
-	d.key.unused = !both && !strings.Contains(name, "%k")
-	d.value.unused = !both && name != "value" && !strings.Contains(name, "%v")
+	d.key.unused = !d.asJSON && !strings.Contains(name, "%k")
+	d.value.unused = !d.asJSON && name != "value" && !strings.Contains(name, "%v")
 	return func(w io.Writer, r *kgo.Record) error {
 		key, value := d.decode(ctx, &d.key, r, r.Key), d.decode(ctx, &d.value, r, r.Value)
-		if ctx.Err() != nil && (key.err != nil || value.err != nil) {
+		if ctx.Err() != nil && (key.Err != nil || value.Err != nil) {
 			return ctx.Err() // so a group does not commit the record
 		}
 		if d.asJSON {
 			return writeDecodedJSON(w, r, key, value)
 		}
 		shown := *r
-		if key.json != nil {
-			shown.Key = key.json
+		if key.JSON != nil {
+			shown.Key = key.JSON
 		}
-		if value.json != nil {
-			shown.Value = value.json
+		if value.JSON != nil {
+			shown.Value = value.JSON
 		}
 		return plain(w, &shown)
 	}
 }
 
-func (d *recordDecoder) decode(ctx context.Context, p *partDecoder, r *kgo.Record, data []byte) decodedPart {
+func (d *recordDecoder) decode(ctx context.Context, p *partDecoder, r *kgo.Record,
+	data []byte) recordfile.Decoded {
 	if data == nil || p.unused {
-		return decodedPart{}
+		return recordfile.Decoded{}
 	}
 	part, err := d.toJSON(ctx, p, rest.Part{Subject: p.subject, IsKey: p == &d.key, Data: data, Headers: r.Headers})
 	if err == nil || errors.Is(err, rest.ErrNoSchemaID) {
@@ -97,10 +84,10 @@ func (d *recordDecoder) decode(ctx context.Context, p *partDecoder, r *kgo.Recor
 		printEscaped(d.problems, "troupe: warning: the %s at offset %d of partition %d is printed as it is stored, "+
 			"and so is each later %[1]s that cannot be decoded: %[4]v\n", p.name, r.Offset, r.Partition, withRegistryRemedy(err))
 	}
-	return decodedPart{err: err}
+	return recordfile.Decoded{Err: err}
 }
 
-func (d *recordDecoder) toJSON(ctx context.Context, p *partDecoder, part rest.Part) (decodedPart, error) {
+func (d *recordDecoder) toJSON(ctx context.Context, p *partDecoder, part rest.Part) (recordfile.Decoded, error) {
 	paused := d.outage.Lasts(time.Now())
 	if paused { // with an ended context the client has only its cache
 		ended, end := context.WithCancel(ctx)
@@ -114,13 +101,13 @@ func (d *recordDecoder) toJSON(ctx context.Context, p *partDecoder, part rest.Pa
 		err = d.client.Explain(d.outage.Err) // without the id of the schema that met the outage
 	}
 	if err != nil {
-		return decodedPart{}, err
+		return recordfile.Decoded{}, err
 	}
 	decoded, err := payload.Schema.Decode(p.buffer[:0], part)
 	p.buffer = decoded.JSON
-	result := decodedPart{json: p.buffer, id: payload.ID}
+	result := recordfile.Decoded{JSON: p.buffer, ID: payload.ID}
 	if err == nil && d.asJSON {
-		result.schemaHash = d.hashes.Of(payload.Schema)
+		result.SchemaHash = d.hashes.Of(payload.Schema)
 		var printed bytes.Buffer
 		err = json.NewEncoder(jsonWriter{&printed}).Encode(json.RawMessage(p.buffer))
 		result.Remainder = recordfile.RemainderOf(payload, part, bytes.TrimSpace(printed.Bytes()), d.isExact)

@@ -25,6 +25,7 @@ type resetFlags struct {
 	topics     []string
 	partitions []int32
 	dryRun     bool
+	newGroup   bool
 }
 
 // resetter resets one type of group.
@@ -78,13 +79,16 @@ func (s *resetFlags) command(c *cobra.Command, dryRunHelp string) *cobra.Command
 				return err
 			}
 		}
-		return s.withOperator(c.Context(), func(a *admin.Client) error { return s.reset(c, a, args[0], s.dryRun, &s.printer, targets) })
+		return s.withGroup(c, args[0], s.newGroup, func(a *admin.Client) error {
+			return s.reset(c, a, args[0], s.dryRun, &s.printer, targets)
+		})
 	}
 	f := s.attach(c).Flags()
 	f.StringArrayVar(&s.topics, "topic", nil, "the `topic`, or a partition of it, like orders/3; may be repeated")
 	f.Int32SliceVar(&s.partitions, "partition", nil, "only these partitions")
 	f.StringVar(&s.to, "to", "", "the `place` to reset to: start, end, an offset, +N, -N or a time")
 	f.BoolVar(&s.dryRun, "dry-run", false, dryRunHelp)
+	f.BoolVar(&s.newGroup, "new-group", false, newGroupHelp)
 	return c
 }
 

@@ -13,8 +13,9 @@ import (
 // seekFlags are the flags of the command.
 type seekFlags struct {
 	clientFlags
-	time   string
-	dryRun bool
+	time     string
+	dryRun   bool
+	newGroup bool
 }
 
 func newGroupSeek() *cobra.Command {
@@ -36,13 +37,14 @@ that skips records. 'troupe group reset --help' lists more formats.`,
 			if err != nil {
 				return err
 			}
-			return s.withOperator(c.Context(), func(a *admin.Client) error {
+			return s.withGroup(c, args[0], s.newGroup, func(a *admin.Client) error {
 				return groupResetter.reset(c, a, args[0], s.dryRun, &s.printer, all)
 			})
 		},
 	})
 	c.Flags().StringVar(&s.time, "to-time", "", "a `time`, or how long ago, for all positions")
 	c.Flags().BoolVar(&s.dryRun, "dry-run", false, "show what would be committed, and commit nothing")
+	c.Flags().BoolVar(&s.newGroup, "new-group", false, newGroupHelp)
 	return c
 }
 

@@ -11,7 +11,7 @@ import (
 // kafkaFlag is a flag of Kafka's tools, and what it means here. A command's own flag of that name
 // comes first. A row with no flag, operand or advice asks for what the command does anyway.
 type kafkaFlag struct {
-	// names are without dashes, and separated by spaces.
+	// names are separated by spaces. Only kcat's have their dash.
 	names string
 	// commands are separated by commas. Empty stands for all, or for all that have the flag.
 	commands string
@@ -64,6 +64,20 @@ var kafkaFlags = []kafkaFlag{
 	{names: "property formatter formatter-property", commands: "consume", advice: `write --format key-value, or a template like --format '%k %v\n'`},
 	{names: "property reader-property", commands: "produce", advice: "write --key-separator for keys, --header for headers, and --null"},
 	{names: "compression-codec", flag: "compression", value: "%"},
+
+	{names: "-t -C -P", commands: "produce,consume", advice: "write 'troupe produce TOPIC' or 'troupe consume TOPIC'"},
+	{names: "-p", commands: "produce,consume", advice: "write --partition, or TOPIC/3"},
+	{names: "-J", commands: "produce,consume", advice: "write --json"},
+	{names: "-X -F", commands: "produce,consume", advice: "write the properties into a file for --command-config"},
+	{names: "-K", commands: "produce", advice: "write --key-separator"},
+	{names: "-Z", commands: "produce", advice: "write --null with the value that stands for null"},
+	{names: "-l -D", commands: "produce", advice: "each line of a FILE is a record, or with --whole each file"},
+	{names: "-K -D", commands: "consume", advice: `write a template like --format '%k:%v\n'`},
+	{names: "-o", commands: "consume", advice: "write --from"},
+	{names: "-e", commands: "consume", advice: "write --until-end"},
+	{names: "-c", commands: "consume", advice: "write --count"},
+	{names: "-G", commands: "consume", advice: "write --group"},
+	{names: "-r -s", commands: "consume", advice: "write --registry"},
 }
 
 // findKafkaFlag returns the meaning of a flag that a command does not have itself.
@@ -138,7 +152,7 @@ func (l *translatedLine) addNext(c *cobra.Command, args []string) ([]string, err
 	own := c.Flags().Lookup(name)
 	if !isLong {
 		own = c.Flags().ShorthandLookup(args[0][1:2])
-		hasValue = len(args[0]) > 2
+		name, hasValue = args[0][:2], len(args[0]) > 2
 	}
 	if own == nil {
 		if k, found := findKafkaFlag(c, name); found {
@@ -163,6 +177,8 @@ func (l *translatedLine) addKafkaFlag(k kafkaFlag, name string, args []string) (
 	takesValue := k.operand != "" || strings.Contains(k.value, "%")
 	args = args[1:]
 	switch {
+	case name[0] == '-':
+		return nil, usagef("%s is a flag of kcat: %s", name, k.advice)
 	case k.advice != "":
 		return nil, usagef("--%s is a flag of Kafka's tools: %s", name, k.advice)
 	case hasValue && !takesValue:

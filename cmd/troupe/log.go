@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/apps/recordfile"
 	"github.com/troupe-broker/troupe/apps/segment"
 	"github.com/troupe-broker/troupe/node"
 	"github.com/troupe-broker/troupe/persistence/record"
@@ -204,13 +205,13 @@ type dumpedBatch struct {
 }
 
 type dumpedRecord struct {
-	Offset    int64        `json:"offset"`
-	Timestamp int64        `json:"timestamp"`
-	Key       *string      `json:"key"`
-	KeyB64    string       `json:"key_base64,omitempty"`
-	Value     *string      `json:"value"`
-	ValueB64  string       `json:"value_base64,omitempty"`
-	Headers   []jsonHeader `json:"headers,omitempty"`
+	Offset    int64               `json:"offset"`
+	Timestamp int64               `json:"timestamp"`
+	Key       *string             `json:"key"`
+	KeyB64    string              `json:"key_base64,omitempty"`
+	Value     *string             `json:"value"`
+	ValueB64  string              `json:"value_base64,omitempty"`
+	Headers   []recordfile.Header `json:"headers,omitempty"`
 }
 
 func newLogDump() *cobra.Command {
@@ -275,11 +276,11 @@ func dump(partition string, at int64, b record.Batch, records bool) (dumpedBatch
 	reader := record.NewReader(b, plain)
 	for reader.Next(&rec) {
 		r := dumpedRecord{Offset: b.BaseOffset() + int64(rec.OffsetDelta), Timestamp: rec.Timestamp}
-		r.Key, r.KeyB64 = textOrBase64(rec.Key)
-		r.Value, r.ValueB64 = textOrBase64(rec.Value)
+		r.Key, r.KeyB64 = recordfile.TextOrBase64(rec.Key)
+		r.Value, r.ValueB64 = recordfile.TextOrBase64(rec.Value)
 		for h := (record.Header{}); rec.Headers.Next(&h); {
-			value, b64 := textOrBase64(h.Value)
-			r.Headers = append(r.Headers, jsonHeader{Name: string(h.Key), Value: value, ValueB64: b64})
+			value, b64 := recordfile.TextOrBase64(h.Value)
+			r.Headers = append(r.Headers, recordfile.Header{Name: string(h.Key), Value: value, ValueB64: b64})
 		}
 		d.Records = append(d.Records, r)
 	}

@@ -106,6 +106,8 @@ func (l *loginFlags) options(s clientSettings) ([]kgo.Opt, error) {
 // properties returns what the flags stand for.
 func (l *loginFlags) properties(c *cobra.Command) (map[string]string, error) {
 	switch {
+	case l.key != "" && l.cert == "" && c.Flags().Lookup("record-key") != nil:
+		return nil, usagef("--key is the private key of --cert, which is not given: for the key of records, write --record-key %s", l.key)
 	case l.key != "" && l.cert == "":
 		return nil, usagef("--key %s needs the certificate that belongs to it: name it with --cert", l.key)
 	case l.user == "" && l.password.file != "":

@@ -71,6 +71,7 @@ func resolveRanges(ctx context.Context, a *kadm.Client, committed bool, topic st
 		s.begin = kgo.NewOffset().At(s.next)
 		if to.Kind != offsets.Nowhere {
 			s.end = b.Offset(p, to)
+			s.written = b.In(b.End, p)
 		}
 	}
 	return nil

@@ -4,13 +4,16 @@ import (
 	"bytes"
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"math"
+	"os"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/apps/recordfile"
@@ -61,7 +64,7 @@ headers, timestamps and schemas. See docs/develop/replay.md.`,
 	p.waitForBrokers(c, false)
 	p.encoder.flags(c, &p.clusterAddress)
 	f := c.Flags()
-	f.StringVarP(&p.separator, "key-separator", "k", "", "the separator between key and value; a line without it has no key")
+	f.StringVarP(&p.separator, "key-separator", "k", "", `the separator between key and value, such as : or \t; a line without it has no key`)
 	f.String("record-key", "", "the key of every record")
 	f.BoolVar(&p.base64, "base64", false, "keys, values and the values of headers are written in base64; a header without = is null")
 	f.StringArrayVarP(&p.headers, "header", "H", nil, "a header of every record, `name=value`; may be repeated")
@@ -93,6 +96,15 @@ func (p *produceFlags) run(c *cobra.Command, name string, files []string) error 
 		}
 		p.key = []byte(key.Value.String())
 	}
+	p.separator = recordfile.Unescape(p.separator)
+	if strings.Contains(p.separator, "\n") {
+		return usagef("--key-separator must be within a line")
+	}
+	for _, path := range files {
+		if _, err := os.Stat(path); err != nil {
+			return withAdvice(err, "Records come from files or from the standard input: echo TEXT | troupe produce "+topic)
+		}
+	}
 	if err := p.checkJSONFlags(c); err != nil {
 		return err
 	}
@@ -111,6 +123,10 @@ func (p *produceFlags) run(c *cobra.Command, name string, files []string) error 
 	p.wait.out = c.ErrOrStderr()
 	s := &recordSender{produce: p, topic: topic, template: template}
 	err = p.wait.during(c.Context(), func(ctx context.Context) error { return s.run(ctx, options, c.InOrStdin(), files) })
+	if s.keyless > 0 {
+		printEscaped(p.wait.out, "troupe: warning: %d of %d lines lack the --key-separator %s, so their records have no key\n",
+			s.keyless, s.sent, p.separator)
+	}
 	return s.result(err)
 }
 
@@ -170,6 +186,9 @@ func (p *produceFlags) topicLimits(ctx context.Context, topic string) (l topicLi
 			return err
 		}
 		config, _ := described.On(topic, nil)
+		if errors.Is(config.Err, kerr.UnknownTopicOrPartition) {
+			return refuseMisspeltTopic(ctx, a, topic)
+		}
 		for _, c := range config.Configs {
 			switch c.Key {
 			case "max.message.bytes":
@@ -219,7 +238,7 @@ func (p *produceFlags) decodeBase64(texts ...*[]byte) (err error) {
 		if !p.base64 || *t == nil {
 			continue
 		}
-		*t, err = base64.StdEncoding.AppendDecode([]byte{}, bytes.TrimSpace(*t))
+		*t, err = base64.StdEncoding.Strict().AppendDecode([]byte{}, bytes.TrimSpace(*t))
 		if err != nil {
 			return fmt.Errorf("it is not base64: %w", err)
 		}

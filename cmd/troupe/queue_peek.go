@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/apps/recordfile"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
@@ -68,7 +69,7 @@ Kafka does not report record states, so with Kafka the command shows the records
 
 // peekedRecord is a record with its state. Priority and Deliveries are nil on Kafka.
 type peekedRecord struct {
-	jsonRecord
+	recordfile.Record
 	ID         string            `json:"id"`
 	State      admin.RecordState `json:"state,omitempty"`
 	Priority   *int              `json:"priority"`
@@ -83,14 +84,15 @@ type peekedRecord struct {
 func printPeeked(c *cobra.Command, p *printer, records []admin.QueuedRecord) (unread error) {
 	rows := make([]peekedRecord, len(records))
 	for i, r := range records {
-		rows[i] = peekedRecord{jsonRecord: jsonRecord{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: -1},
-			ID: r.ID().String(), State: r.State, Until: r.Until.UTC(), Member: r.Member, Problem: problemText(r.Err)}
+		rows[i] = peekedRecord{
+			Record: recordfile.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: -1},
+			ID:     r.ID().String(), State: r.State, Until: r.Until.UTC(), Member: r.Member, Problem: problemText(r.Err)}
 		if r.State != "" {
 			rows[i].Priority = &r.Priority
 			rows[i].Deliveries = &r.Deliveries
 		}
 		if r.Record != nil {
-			rows[i].jsonRecord = jsonRecordOf(r.Record, decodedPart{}, decodedPart{})
+			rows[i].Record = recordfile.RecordOf(r.Record, recordfile.Decoded{}, recordfile.Decoded{})
 		} else if unread == nil {
 			unread = fmt.Errorf("offset %d of %s/%d cannot be read: %w", r.Offset, r.Topic, r.Partition, r.Err)
 		}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"unicode"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,6 +30,8 @@ type recordSender struct {
 	limits   topicLimits
 	refusals refusal.Log
 	sent     int
+	// keyless counts the lines that lack the separator.
+	keyless int
 
 	mu      sync.Mutex
 	waiting int           // records without an acknowledgement
@@ -186,12 +189,21 @@ func (s *recordSender) input(ctx context.Context, in io.Reader, name string) err
 		if isJSON && len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
-		if err := s.encodeAndSend(ctx, s.record(line), recordOrigin{file: name, line: lines.line}); err != nil {
+		r, from := s.record(line), recordOrigin{file: name, line: lines.line}
+		if sep := s.produce.separator; sep != "" && r.Key == nil {
+			if s.sent == 0 && strings.ContainsFunc(sep, isInWord) { // in kcat, -k is the key
+				return fmt.Errorf("%v lacks the --key-separator %s: for the key of every record, write --record-key", from, sep)
+			}
+			s.keyless++
+		}
+		if err := s.encodeAndSend(ctx, r, from); err != nil {
 			return err
 		}
 	}
 	return nil
 }
+
+func isInWord(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
 
 func (s *recordSender) encodeAndSend(ctx context.Context, r *kgo.Record, from recordOrigin) error {
 	err := s.produce.decodeBase64(&r.Key, &r.Value)

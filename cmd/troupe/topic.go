@@ -257,7 +257,10 @@ func existingTopics(ctx context.Context, a *kadm.Client, names ...string) (kadm.
 	}
 	for _, name := range names {
 		if t := topics[name]; t.Err != nil {
-			return nil, explainTopicError(name, t.Err)
+			if errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
+				err = refuseMisspeltTopic(ctx, a, name)
+			}
+			return nil, cmp.Or(err, explainTopicError(name, t.Err))
 		}
 	}
 	return topics, nil

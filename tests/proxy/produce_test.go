@@ -11,6 +11,8 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math/big"
+	"math/bits"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -342,4 +344,60 @@ func TestConfirmedRecordsSurviveTheirLeader(t *testing.T) {
 	wait.Equal(t, patience, 200, func() int { return s.produce("orders/partitions/0", `{"value":2}`).status })
 	wait.Equal(t, patience, 200, func() int { return s.fetch("orders", "").status })
 	s.fetch("orders", "format=json").want(200, `"value":1`, `"value":2`)
+}
+
+func TestInputThatIsNearlyRight(t *testing.T) {
+	b, s := start(t)
+	s.in("binary").produce("orders", `{"key":"user42"}`).want(422, "Base64")
+	s.produce("orders", `{"headers":[{"key":"event","value":"created"}]}`).want(422, "Base64")
+	s.produce("orders", `{"timestamp":1795176000}`).want(422, "send milliseconds")
+	s.with("Content-Type", "application/vnd.kafka.binary.v1+json").produce("orders", `{"key":"dXNlcg"}`).want(200)
+	wantStored(t, b, "orders", "user=NIL")
+	s.get("/healthy").want(200)
+	s.get("/ready").want(200)
+}
+
+// Python's http.client reads the response only after its last write.
+func TestLargeBodyGetsItsStatusAfterTheLastByte(t *testing.T) {
+	_, s := start(t)
+	request, err := http.NewRequest(http.MethodPost, s.url+"/topics/orders", bytes.NewReader(make([]byte, 40<<20)))
+	must(t, err)
+	request.Header.Set("Content-Type", s.headers["Content-Type"])
+	conn, err := net.Dial("tcp", request.Host)
+	must(t, err)
+	defer conn.Close()
+	must(t, request.Write(conn))
+	wantStatus(t, bufio.NewReader(conn), 413)
+}
+
+func TestRequestsWithoutKeysAreSpread(t *testing.T) {
+	b, s := start(t)
+	b.CreateTopic(t, "events", 3, nil)
+	used := map[string]bool{}
+	for range 50 {
+		partition, _, _ := strings.Cut(s.produce("events", `{"value":1}`).want(200).body, `,"offset"`)
+		used[partition] = true
+	}
+	if len(used) != 3 {
+		t.Errorf("the records went to %v", used)
+	}
+}
+
+func TestEveryAmountIsTakenInAvrosByteForm(t *testing.T) {
+	t.Parallel()
+	brokers, registry := broker.ServeKafkaAndRegistry(t, nil)
+	s := startProxy(t, brokers, "--registry", registry).in("avro")
+	var amounts []string
+	for cents := range 100_000 {
+		var characters []rune
+		for _, b := range big.NewInt(int64(cents)).FillBytes(make([]byte, bits.Len(uint(cents))/8+1)) {
+			characters = append(characters, rune(b))
+		}
+		amounts = append(amounts, string(characters))
+	}
+	value, err := json.Marshal(amounts)
+	must(t, err)
+	const schema = `{"type":"array","items":{"type":"bytes","logicalType":"decimal","precision":5,"scale":2}}`
+	s.post("prices", fmt.Sprintf(`{"value_schema":%q,"records":[{"value":%s}]}`, schema, value)).want(200)
+	s.fetch("prices", "format=avro").want(200, `[0.00,0.01,`, `,125.93,125.94,125.95,`, `,999.99]`)
 }

@@ -47,7 +47,7 @@ type encoder struct {
 	budget *format.Budget
 	// inDefault is set within a default, which has no wrappers and ignores logical types.
 	inDefault bool
-	// isStrict refuses a quoted decimal such as "1.5", which Avro's JSON encoding reads as bytes.
+	// isStrict takes a decimal's string as bytes, as Avro's JSON encoding does, but refuses "1.5".
 	isStrict bool
 }
 
@@ -198,6 +198,7 @@ func (e *encoder) bytesOf(n *node, v *value) (b []byte, reason string) {
 			return nil, "is no UUID"
 		}
 		return id[:], ""
+	case n.logical.isDecimal() && e.isStrict && !looksLikeAmount(v.text):
 	case n.logical.isDecimal() && !v.onlyEscapes && !strings.ContainsFunc(v.text, isBinary):
 		// People quote decimals, and Avro's JSON encoding has their bytes in a string. Text such as "1,5"
 		// must not pass for bytes, since it would become another amount.
@@ -208,6 +209,13 @@ func (e *encoder) bytesOf(n *node, v *value) (b []byte, reason string) {
 		return nil, `is a string that could be a number or its bytes: write a number such as 12.30 without quotes, or each byte as \u00XX`
 	}
 	return latin1(v.text)
+}
+
+// looksLikeAmount reports whether a text is far more likely a quoted number than a number's bytes.
+// Below three bytes it is not: "12" is 125.94, as are many small amounts.
+func looksLikeAmount(text string) bool {
+	digits := strings.Trim(text, "+-")
+	return len(text) >= 3 && digits != "" && strings.Trim(digits, "0123456789., ") == ""
 }
 
 // isBinary reports whether a character is one that nobody types in a number.
