@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/fetch"
+	"github.com/troupe-broker/troupe/internal/client/squeeze"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
@@ -134,7 +135,7 @@ type redrive struct {
 	// described is the last topic whose leader epochs were needed.
 	described kadm.TopicDetail
 	// squeezer is set while the pool is one for large records.
-	squeezer squeezer
+	squeezer squeeze.Compressor
 
 	// sources has the topics for which the group has offsets.
 	sources []string

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf16"
 	"unicode/utf8"
 )
@@ -58,6 +59,23 @@ func fieldsOf(object []byte, known ...string) (fields, error) {
 // has reports whether a field is present and not null.
 func (f fields) has(name string) bool { return f[name] != nil && string(f[name]) != "null" }
 
+func (f fields) isString(name string) bool { return f[name] != nil && f[name][0] == '"' }
+
+// time reads milliseconds since 1970, or a time of ISO 8601. Java can add a zone's name to that.
+func (f fields) time(name string) (time.Time, error) {
+	written, _, _ := strings.Cut(strings.Trim(string(f[name]), `"`), "[")
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00"} {
+		if at, err := time.Parse(layout, written); err == nil && max(at.UnixMilli(), -at.UnixMilli()) <= millisMax {
+			return time.UnixMilli(at.UnixMilli()), nil
+		}
+	}
+	millis, err := f.integer(name, -millisMax, millisMax)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("%w, in milliseconds since 1970, or a time like 2026-11-20T12:00:00Z", err)
+	}
+	return time.UnixMilli(millis), nil
+}
+
 func (f fields) integer(name string, least, most int64) (int64, error) {
 	n, err := strconv.ParseInt(strings.Trim(string(f[name]), `"`), 10, 64)
 	if err != nil || n < least || n > most {
@@ -68,6 +86,9 @@ func (f fields) integer(name string, least, most int64) (int64, error) {
 
 // content returns the bytes of the field NAME or NAME_base64.
 func (f fields) content(name string) ([]byte, error) {
+	if spaced := f[name+spacedSuffix]; spaced != nil {
+		return spaced, nil
+	}
 	if !f.has(name + "_base64") {
 		return bytesOf(f[name])
 	}

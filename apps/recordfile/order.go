@@ -9,17 +9,19 @@ import (
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
-// orderKeysMax is how many keys a KeyOrder remembers.
+// orderKeysMax is how many keys a keyOrder remembers.
 const orderKeysMax = 500_000
+
+const orderRemedies = "import into a new topic with --keep-partitions or --order-by-time, " +
+	"or accept the file's order with --any-order"
 
 var keySeed = maphash.MakeSeed()
 
-// KeyOrder finds a key whose records come from several partitions, and not in the order of their
+// keyOrder finds a key whose records come from several partitions, and not in the order of their
 // timestamps. An export has no order between partitions. The zero value is ready for use.
-type KeyOrder struct {
+type keyOrder struct {
 	// newest has the record with the highest timestamp for the hash of each key.
 	newest map[uint64]sighting
-	isFull bool
 }
 
 type sighting struct {
@@ -27,11 +29,11 @@ type sighting struct {
 	millis    int64
 }
 
-// Observe takes the next result of a Parser. It refuses a record that may be older than its
-// predecessor, and warns once when it can remember no more keys.
-func (o *KeyOrder) Observe(r *kgo.Record) (warning string, err error) {
+// observe refuses a record that may be older than its predecessor. When it can remember no more
+// keys, it goes on only while isUnsplit shows that no key has come from two partitions.
+func (o *keyOrder) observe(r *kgo.Record, isUnsplit bool) error {
 	if r.Key == nil || r.Partition < 0 {
-		return "", nil
+		return nil
 	}
 	if o.newest == nil {
 		o.newest = map[uint64]sighting{}
@@ -41,14 +43,11 @@ func (o *KeyOrder) Observe(r *kgo.Record) (warning string, err error) {
 	case isKnown && this.millis > newest.millis, !isKnown && len(o.newest) < orderKeysMax:
 		o.newest[hash] = this
 	case isKnown && this.partition != newest.partition:
-		return "", fmt.Errorf("the key %.60q comes from partitions %d and %d, so an older record could follow a "+
-			"newer one: import into a new topic with --keep-partitions, or after jq -s 'sort_by(.timestamp // .ts)', "+
-			"or accept the file's order with --any-order",
-			r.Key, newest.partition, this.partition)
-	case !isKnown && !o.isFull:
-		o.isFull = true
-		return fmt.Sprintf("only the order of the first %s keys is checked: if a key can be in several "+
-			"partitions of the source, use --keep-partitions or 'troupe topic copy'", text.Count(orderKeysMax)), nil
+		return fmt.Errorf("the key %.60q comes from partitions %d and %d, so an older record could follow a "+
+			"newer one: %s", r.Key, newest.partition, this.partition, orderRemedies)
+	case !isKnown && !isUnsplit:
+		return fmt.Errorf("a key may come from several partitions, and the order of more than %s keys "+
+			"cannot be checked: %s", text.Count(orderKeysMax), orderRemedies)
 	}
-	return "", nil
+	return nil
 }

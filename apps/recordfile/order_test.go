@@ -8,21 +8,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-func TestKeyOrderReportsItsLimit(t *testing.T) {
-	var order KeyOrder
-	warnings := ""
+func TestKeyOrderStopsAtItsLimitUnlessNoKeyIsSplit(t *testing.T) {
+	var order keyOrder
 	for i := range orderKeysMax + 10 {
-		warning, err := order.Observe(&kgo.Record{Key: fmt.Append(nil, i)})
-		if err != nil {
+		if err := order.observe(&kgo.Record{Key: fmt.Append(nil, i)}, true); err != nil {
 			t.Fatal(err)
 		}
-		warnings += warning
 	}
-	if len(order.newest) != orderKeysMax || strings.Count(warnings, "first 500,000 keys") != 1 {
-		t.Errorf("%d keys are remembered, with the warnings %q", len(order.newest), warnings)
+	err := order.observe(&kgo.Record{Key: []byte("new")}, false)
+	if len(order.newest) != orderKeysMax || !strings.Contains(fmt.Sprint(err), "more than 500,000 keys") {
+		t.Errorf("%d keys are remembered, with the error %v", len(order.newest), err)
 	}
-	_, err := order.Observe(&kgo.Record{Key: []byte("7"), Partition: 1})
-	if err == nil || !strings.Contains(err.Error(), "partitions 0 and 1") {
+	err = order.observe(&kgo.Record{Key: []byte("7"), Partition: 1}, false)
+	if !strings.Contains(fmt.Sprint(err), "partitions 0 and 1") {
 		t.Errorf("a remembered key causes the error %v", err)
 	}
 }

@@ -21,11 +21,10 @@ const expectedForm = `--json reads objects like {"key":"a","value":"b"}; without
 // millisMax is the last timestamp that franz-go can write, in the year 2262.
 const millisMax = math.MaxInt64 / int64(time.Millisecond)
 
-// recordFields are the fields of "troupe consume", followed by kcat's own.
-var recordFields = strings.Fields(`topic partition offset timestamp key value headers delivery_count
+// recordFields are the fields of a Record, followed by foreignFields.
+var recordFields = append(strings.Fields(`cluster topic partition offset timestamp key value headers delivery_count
 	key_base64 key_schema_id key_stored_base64 key_error value_base64 value_schema_id value_stored_base64 value_error
-	key_schema_hash value_schema_hash key_inexact value_inexact
-	ts tstype broker payload payload_error`)
+	key_schema_hash value_schema_hash key_inexact value_inexact`), foreignFields...)
 
 // Parser turns JSON objects into records.
 type Parser struct {
@@ -38,11 +37,15 @@ type Parser struct {
 	// Key and Value replace the schemas that records name. They can be nil.
 	Key, Value *rest.Encoder
 
+	// Cluster is the target's ID. Records that name another one must not have undecoded schema IDs.
+	// If it is empty, they may.
+	Cluster string
+
 	fingerprints Fingerprints
 }
 
-// Parse returns the record for an object of a Scanner. They share no memory. Its partition is -1 if
-// the object names none.
+// Parse returns the record for an object of a Scanner. They share no memory. Its partition and
+// offset are -1 if the object names none.
 func (p *Parser) Parse(ctx context.Context, object []byte) (*kgo.Record, error) {
 	object, err := compact(object)
 	if err != nil {
@@ -55,19 +58,24 @@ func (p *Parser) Parse(ctx context.Context, object []byte) (*kgo.Record, error) 
 	case f["payload"] == nil && !utf8.Valid(object):
 		return nil, errors.New("the text is not UTF-8: convert it (iconv -f WINDOWS-1252 -t UTF-8)")
 	}
-	if err := renameKcatFields(f); err != nil {
+	if err := p.translate(f, object); err != nil {
 		return nil, err
 	}
 	if f["value"] == nil && !f.has("value_base64") {
 		return nil, errors.New(`the record has no value: for a tombstone, write "value":null`)
 	}
-	r := &kgo.Record{Partition: -1}
+	r := &kgo.Record{Partition: -1, Offset: -1}
+	if f.isString("topic") {
+		r.Topic = strings.Trim(string(f["topic"]), `"`)
+	}
+	if offset, err := f.integer("offset", 0, math.MaxInt64); err == nil {
+		r.Offset = offset
+	}
 	if f.has("timestamp") {
-		millis, err := f.integer("timestamp", -millisMax, millisMax)
+		r.Timestamp, err = f.time("timestamp")
 		if err != nil {
-			return nil, fmt.Errorf("%w, in milliseconds since 1970", err)
+			return nil, err
 		}
-		r.Timestamp = time.UnixMilli(millis)
 	}
 	if p.Partitions > 0 {
 		partition, err := f.integer("partition", 0, int64(p.Partitions-1))
@@ -95,23 +103,16 @@ func (p *Parser) Parse(ctx context.Context, object []byte) (*kgo.Record, error) 
 	return r, nil
 }
 
-func renameKcatFields(f fields) error {
-	if f["payload"] != nil && (f.has("payload_error") || f.has("key_error")) {
-		return errors.New("kcat could not decode this record, and left its content out: save it without -s")
-	}
-	for _, names := range [][2]string{{"payload", "value"}, {"ts", "timestamp"}} {
-		switch kcats, ours := names[0], names[1]; {
-		case f[kcats] == nil:
-		case f[ours] != nil:
-			return fmt.Errorf("both %s and %s are set: remove one", kcats, ours)
-		default:
-			f[ours] = f[kcats]
-		}
-	}
-	return nil
-}
-
 var errHeaderForm = errors.New(`write [{"name":"a","value":"b"}], ["a","b"] or {"a":"b"}`)
+
+// headerFields also reads the console's base64, the key of rpk and AKHQ, and kaf's Key and Value.
+func headerFields(object []byte) (fields, error) {
+	f, err := fieldsOf(object, "name", "name_base64", "value", "value_base64", "base64", "key", "Key", "Value")
+	if err != nil {
+		return nil, err
+	}
+	return f, f.rename("base64", "value_base64", "key", "name", "Key", "name_base64", "Value", "value_base64")
+}
 
 // parseHeaders reads a list of objects, kcat's list of alternating names and values, or an object.
 func parseHeaders(text []byte) (headers []kgo.RecordHeader, err error) {
@@ -122,7 +123,7 @@ func parseHeaders(text []byte) (headers []kgo.RecordHeader, err error) {
 		var f fields
 		switch {
 		case list[0][0] == '{':
-			f, err = fieldsOf(list[0], "name", "name_base64", "value", "value_base64")
+			f, err = headerFields(list[0])
 		case list[0][0] == '"' && len(list) > 1 && !slices.Contains([]byte("[{"), list[1][0]):
 			f = fields{"name": list[0], "value": list[1]}
 			list = list[1:]

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
 // Record is a record as JSON. Bytes that are not UTF-8 are base64 under another name. A key or
@@ -34,6 +35,8 @@ type Record struct {
 	DeliveryCount int32 `json:"delivery_count,omitempty"`
 	KeyInexact    bool  `json:"key_inexact,omitempty"`
 	ValueInexact  bool  `json:"value_inexact,omitempty"`
+	// Cluster is the ID of the record's cluster, if NeedsCluster is true.
+	Cluster string `json:"cluster,omitempty"`
 }
 
 // Header is a header of a Record.
@@ -70,13 +73,19 @@ func RecordOf(r *kgo.Record, key, value Decoded) Record {
 	return j
 }
 
+// NeedsCluster reports whether a record keeps a schema ID in bytes that are not decoded. Only its
+// own cluster is sure to have the same schema for it.
+func NeedsCluster(r *kgo.Record, isKeyDecoded, isValueDecoded bool) bool {
+	_, inKey := rest.Part{IsKey: true, Data: r.Key, Headers: r.Headers}.LikelySchemaID()
+	_, inValue := rest.Part{Data: r.Value, Headers: r.Headers}.LikelySchemaID()
+	return (inKey && !isKeyDecoded) || (inValue && !isValueDecoded)
+}
+
 // fields returns the fields of a Record for a key or a value.
 func (d Decoded) fields(stored []byte) (value any, b64 string, schema any, problem string) {
 	switch {
-	case d.JSON != nil && d.ID.IsGUID:
-		return json.RawMessage(d.JSON), "", d.ID.GUID.String(), ""
 	case d.JSON != nil:
-		return json.RawMessage(d.JSON), "", d.ID.ID, ""
+		return json.RawMessage(d.JSON), "", idField(d.ID), ""
 	case d.Err != nil:
 		problem = d.Err.Error()
 	}

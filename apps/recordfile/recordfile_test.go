@@ -39,9 +39,9 @@ func TestFormsOfFiles(t *testing.T) {
 	const a = `{"key":"é\ud83d\ude00}\\","value":null,"timestamp":-1,"headers":{"h":"","h":null}}`
 	const b = `{"key":null,"key_base64":"/w==","value":{"n": [9007199254740993]},"headers":[]}`
 	want := []*kgo.Record{
-		{Key: []byte(`é😀}\`), Timestamp: time.UnixMilli(-1), Partition: -1,
+		{Key: []byte(`é😀}\`), Timestamp: time.UnixMilli(-1), Partition: -1, Offset: -1,
 			Headers: []kgo.RecordHeader{{Key: "h", Value: []byte{}}, {Key: "h"}}},
-		{Key: []byte{0xff}, Value: []byte(`{"n":[9007199254740993]}`), Partition: -1},
+		{Key: []byte{0xff}, Value: []byte(`{"n":[9007199254740993]}`), Partition: -1, Offset: -1},
 	}
 	forms := []string{a + b, "\ufeff" + a + "\r\n\r\n\ufeff" + b + "\r\n", "[" + a + ",\n" + b + "]\n",
 		strings.ReplaceAll(a+"\n"+b, ",", " ,\n\t")}

@@ -1,7 +1,8 @@
-// Package recordfile has the forms of records in files: those that "troupe consume" prints, and those
-// that "troupe produce --json" reads.
+// Package recordfile has the forms of records in files. "troupe consume" and the console write
+// them, and "troupe produce --json" reads them, together with the exports of other tools.
 //
-// A Scanner splits a file into JSON objects, and a Parser turns each object into a record.
+// A Scanner splits a file into JSON objects, and a Parser turns each object into a record. An
+// Import orders the records and chooses their partitions.
 package recordfile
 
 import (

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"reflect"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -25,11 +27,13 @@ func (p *Parser) parsePart(ctx context.Context, f fields, name string, chosen *r
 	switch {
 	case isBinary && (hasID || chosen != nil):
 		return nil, fmt.Errorf("a schema encodes JSON, and not %s_base64: save the records with --registry", name)
+	case !hasID && chosen == nil && f.has(name+"_inexact"):
+		return nil, errors.New("it was decoded, and names no schema ID: choose one with --schema or --key-schema")
 	case !hasID && (chosen == nil || !f.has(name)):
-		return f.content(name)
+		return p.undecodedPart(f, name, r)
 	case chosen != nil:
 		r.Headers = link.Place{IsKey: name == "key", Headers: r.Headers}.OtherHeaders()
-		return chosen.Encode(f[name])
+		return encodeChosen(chosen, f[name])
 	case f.has(name + "_inexact"):
 		return nil, fmt.Errorf("its JSON does not restore the stored bytes: save the records with --exact, "+
 			"or remove %s_inexact to encode the JSON anyway", name)
@@ -38,6 +42,26 @@ func (p *Parser) parsePart(ctx context.Context, f fields, name string, chosen *r
 	data, err := p.encodeByID(ctx, f, name, part)
 	if err != nil && !f.has(name) {
 		err = fmt.Errorf("%w; for a null %s, remove %[2]s_schema_id", err, name)
+	}
+	return data, err
+}
+
+// undecodedPart refuses bytes with a schema ID from another cluster, where it can mean anything.
+func (p *Parser) undecodedPart(f fields, name string, r *kgo.Record) ([]byte, error) {
+	data, err := f.content(name)
+	isForeign := p.Cluster != "" && f.has("cluster") && string(f["cluster"]) != strconv.Quote(p.Cluster)
+	if id, ok := (rest.Part{IsKey: name == "key", Data: data, Headers: r.Headers}).LikelySchemaID(); ok && isForeign {
+		return nil, fmt.Errorf("it seems to have schema %s of another cluster: save the records with --registry, "+
+			"or add --raw if the ID means the same here", rest.Name(id))
+	}
+	return data, err
+}
+
+// encodeChosen also takes JSON within a string, which is how most tools print a decoded record.
+func encodeChosen(chosen *rest.Encoder, text []byte) ([]byte, error) {
+	data, err := chosen.Encode(text)
+	if content, _ := bytesOf(text); err != nil && text[0] == '"' && json.Valid(content) {
+		return chosen.Encode(content)
 	}
 	return data, err
 }

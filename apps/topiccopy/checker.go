@@ -14,18 +14,11 @@ import (
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
-const (
-	// These bound the framing of a batch with one record, and of a header.
-	batchOverhead  = 96
-	headerOverhead = 8
-)
-
 // checker finds the records that the target would refuse, delete or misread. The copy then stops
 // before such a record, and has no transaction to abort.
 type checker struct {
-	options    *Options
-	batchBytes int
-	needsKeys  bool
+	options   *Options
+	needsKeys bool
 	// expiry is the timestamp below which the target's retention deletes records.
 	expiry int64
 	// expiresSooner is set if the source keeps records longer than the target.
@@ -36,7 +29,7 @@ type checker struct {
 }
 
 func newChecker(o *Options, source, target *topic) *checker {
-	c := &checker{options: o, batchBytes: target.batchBytes(), needsKeys: target.hasPolicy("compact"),
+	c := &checker{options: o, needsKeys: target.hasPolicy("compact"),
 		checkedIDs: map[wire.SchemaID]bool{}}
 	if target.settings[timestampType] != "LogAppendTime" {
 		c.expiry = time.Now().UnixMilli() - target.limit("retention.ms")
@@ -45,21 +38,10 @@ func newChecker(o *Options, source, target *topic) *checker {
 	return c
 }
 
-func sizeOf(r *kgo.Record) int {
-	size := len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += len(h.Key) + len(h.Value) + headerOverhead
-	}
-	return size
-}
-
 func (c *checker) check(ctx context.Context, r *kgo.Record) error {
-	millis, size := r.Timestamp.UnixMilli(), sizeOf(r)+batchOverhead
+	millis := r.Timestamp.UnixMilli()
 	isExpired := millis >= 0 && millis < c.expiry
 	switch {
-	case size > c.batchBytes:
-		return fmt.Errorf("the record needs %d bytes uncompressed, and the target takes %d: "+
-			"raise its max.message.bytes and segment.bytes, up to 64 MiB", size, c.batchBytes)
 	case c.needsKeys && r.Key == nil:
 		return errors.New("the record has no key, which the target's cleanup.policy=compact requires")
 	case r.Timestamp.Nanosecond()%int(time.Millisecond) != 0: // franz-go's nanoseconds have overflowed
@@ -82,8 +64,8 @@ func (c *checker) check(ctx context.Context, r *kgo.Record) error {
 
 // checkSchema requires that a part's schema ID has the same meaning in both registries.
 func (c *checker) checkSchema(ctx context.Context, suffix string, part rest.Part) error {
-	id, err := part.SchemaID()
-	if err != nil || (!id.IsGUID && id.ID <= 0) || c.checkedIDs[id] {
+	id, ok := part.LikelySchemaID()
+	if !ok || c.checkedIDs[id] {
 		return nil
 	}
 	if err := c.compareSchemas(ctx, id, suffix); err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/logscan"
 )
 
@@ -44,7 +45,7 @@ func checkpointKey(o *Options, source, target *topic) []byte {
 
 // loadCheckpoint returns nil for a new copy. Earlier runs must be fenced.
 func loadCheckpoint(ctx context.Context, kafka *kgo.Client, name string, key []byte) (*checkpoint, error) {
-	store := &topic{kafka: kafka, name: name}
+	store := &topic{kafka: kafka, name: name, explain: fault.Explain}
 	err := store.describe(ctx)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		settings := map[string]*string{"cleanup.policy": new("compact"), "segment.bytes": new("52428800")}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
@@ -89,12 +90,31 @@ type Result struct {
 
 // Run copies the records that earlier runs have not copied. When ctx ends, it commits and stops.
 func Run(ctx context.Context, o Options) (Result, error) {
-	source, err := openTopic(ctx, o.Source)
+	warn, warned := o.Warn, map[string]bool{}
+	o.Warn = func(text string) {
+		if !warned[text] {
+			warned[text] = true
+			warn(text)
+		}
+	}
+	first, err := run(ctx, o, false)
+	if !errors.Is(err, errLargeRecord) {
+		return first, err
+	}
+	// A slower writer continues. Its new producer fences any other run, which may have got further, so
+	// it must begin at the stored checkpoint too.
+	result, err := run(ctx, o, true)
+	result.Records += first.Records
+	return result, err
+}
+
+func run(ctx context.Context, o Options, cutsBatches bool) (Result, error) {
+	source, err := openTopic(ctx, o.Source, fault.Explain)
 	if err != nil {
 		return Result{}, fmt.Errorf("the source: %w", err)
 	}
 	defer source.kafka.Close()
-	target, err := openTopic(ctx, o.Target)
+	target, err := openTopic(ctx, o.Target, fault.ExplainWrite)
 	if err != nil {
 		return Result{}, fmt.Errorf("the target: %w", err)
 	}
@@ -111,7 +131,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	w := newWriter(preparing, &o, source, target, sample)
+	w := newWriter(preparing, &o, source, target, sample, cutsBatches)
 	defer w.producer.Disconnect()
 	if err := w.producer.Connect(preparing); err != nil {
 		return Result{}, err

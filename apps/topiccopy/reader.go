@@ -159,7 +159,7 @@ func (r *reader) fetch(ctx context.Context, span *logscan.Span) (c chunk, err er
 		c.next, err = r.passDeleted(ctx, *span)
 		c.skipped = c.next - span.Start
 	}
-	hasGaps := err == nil && int64(len(c.records)) < c.next-span.Start
+	hasGaps := err == nil && int64(len(c.records)) < c.next-span.Start && r.fetcher.HasSeenGap()
 	c.mayLackTombstones = hasGaps && r.source.hasPolicy("compact") &&
 		time.Since(r.since).Milliseconds() > r.source.limit("delete.retention.ms")
 	if c.mayLackTombstones && !r.skipDeleted {

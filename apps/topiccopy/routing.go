@@ -12,21 +12,11 @@ import (
 	"github.com/troupe-broker/troupe/internal/client/partitioner"
 )
 
-// PartitionerNames lists the partitioners for people.
-const PartitionerNames = "murmur2 (Java, franz-go), crc32 (librdkafka) or fnv1a (Sarama)"
-
-var partitioners = map[string]func(key []byte, partitions int32) int32{
-	"murmur2": partitioner.Murmur2, "crc32": partitioner.CRC32, "fnv1a": partitioner.FNV1a,
-}
-
-// IsPartitioner reports whether a name is valid as Options.Partitioner.
-func IsPartitioner(name string) bool { return name == "" || partitioners[name] != nil }
-
 var (
 	errSplitKeys = errors.New("the source's keys follow no single known partitioner, as after adding partitions, " +
 		"so a key may be in several of them: --order-by-time lets timestamps decide its order")
 	errNoPartitioner = errors.New("the source's keys do not show which partitioner your producers use: " +
-		"add --partitioner with " + PartitionerNames)
+		"add --partitioner with " + partitioner.Names)
 )
 
 // routing chooses each record's partition in the target. It is a part of the checkpoint.
@@ -44,7 +34,7 @@ type routing struct {
 
 func newRouting(o *Options, source, target *topic, sample []*kgo.Record) routing {
 	r := routing{ByKey: o.Partitioner != "" || source.partitions != target.partitions, Partitioner: o.Partitioner,
-		Sources: source.partitions, Targets: target.partitions, Fitting: slices.Sorted(maps.Keys(partitioners))}
+		Sources: source.partitions, Targets: target.partitions, Fitting: slices.Sorted(maps.Keys(partitioner.ByName))}
 	if !r.ByKey {
 		return r
 	}
@@ -58,8 +48,9 @@ func newRouting(o *Options, source, target *topic, sample []*kgo.Record) routing
 }
 
 func (r *routing) isValid() bool {
-	isUnknown := func(name string) bool { return partitioners[name] == nil }
-	return r.Sources > 0 && IsPartitioner(r.Partitioner) && !slices.ContainsFunc(r.Fitting, isUnknown)
+	isUnknown := func(name string) bool { return partitioner.ByName[name] == nil }
+	return r.Sources > 0 && (r.Partitioner == "" || !isUnknown(r.Partitioner)) &&
+		!slices.ContainsFunc(r.Fitting, isUnknown)
 }
 
 // resume takes over the routing of earlier runs, unless a key would get a second partition.
@@ -81,8 +72,7 @@ func (r *routing) resume(saved routing, chosen string) error {
 
 func (r *routing) observe(record *kgo.Record) {
 	r.Fitting = slices.DeleteFunc(r.Fitting, func(name string) bool {
-		isSpread := record.Key == nil || (name == "crc32" && len(record.Key) == 0)
-		return !isSpread && partitioners[name](record.Key, r.Sources) != record.Partition
+		return !partitioner.Explains(name, record, r.Sources)
 	})
 }
 
@@ -100,5 +90,5 @@ func (r *routing) route(record *kgo.Record, allowSplitKeys bool) (int32, error) 
 	case r.Partitioner == "":
 		return 0, errNoPartitioner
 	}
-	return partitioners[r.Partitioner](record.Key, r.Targets), nil
+	return partitioner.ByName[r.Partitioner](record.Key, r.Targets), nil
 }

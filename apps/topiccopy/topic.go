@@ -33,6 +33,8 @@ type identity struct {
 type topic struct {
 	kafka *kgo.Client
 	name  string
+	// explain names the right that the topic's use needs.
+	explain func(topic string, err error) error
 	identity
 	replicas int16
 	// settings includes the defaults, and overrides names the topic's own settings.
@@ -41,12 +43,12 @@ type topic struct {
 }
 
 // openTopic connects and describes a topic, which need not exist.
-func openTopic(ctx context.Context, side Side) (*topic, error) {
+func openTopic(ctx context.Context, side Side, explain func(string, error) error) (*topic, error) {
 	kafka, err := side.Dial(ctx)
 	if err != nil {
 		return nil, err
 	}
-	t := &topic{kafka: kafka, name: side.Topic}
+	t := &topic{kafka: kafka, name: side.Topic, explain: explain}
 	if err := t.describe(ctx); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		kafka.Close()
 		return nil, err
@@ -66,7 +68,7 @@ func (t *topic) identify(ctx context.Context) error {
 	if t.partitions > 0 {
 		t.replicas = int16(len(found.Partitions[0].Replicas))
 	}
-	return fault.Explain(t.name, kerr.ErrorForCode(found.ErrorCode))
+	return t.explain(t.name, kerr.ErrorForCode(found.ErrorCode))
 }
 
 func (t *topic) describe(ctx context.Context) error {

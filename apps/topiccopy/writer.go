@@ -13,8 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/client/refusal"
+	"github.com/troupe-broker/troupe/internal/client/squeeze"
 	"github.com/troupe-broker/troupe/internal/client/txn"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/protocol"
@@ -26,6 +29,8 @@ const (
 	bufferedBytes   = 4 << 20
 	bufferedRecords = 10_000
 	checkpointBytes = 1_000_000
+	// headerOverhead is what a header adds to its name and value, for the rate.
+	headerOverhead = 8
 )
 
 // codecs are in the order of their numbers in a batch's attributes.
@@ -43,6 +48,13 @@ type writer struct {
 	// headers are added to each record.
 	headers []kgo.RecordHeader
 
+	// cutsBatches is set if the client has no limit for batches, so that the writer must end them.
+	// unflushed is at least the size of the batch that it is filling.
+	cutsBatches bool
+	unflushed   int
+	// large is the place of the open transaction's record that only the broker can judge, or empty.
+	large string
+
 	// pending is the rest of a chunk that the last transaction has begun, or nil.
 	pending *chunk
 	// due is when the rate allows the next record.
@@ -51,8 +63,8 @@ type writer struct {
 }
 
 // newWriter returns a writer that compresses like the sample. It is not connected.
-func newWriter(ctx context.Context, o *Options, source, target *topic, sample []*kgo.Record) *writer {
-	w := &writer{options: o, target: target, checker: newChecker(o, source, target)}
+func newWriter(ctx context.Context, o *Options, source, target *topic, sample []*kgo.Record, cutsBatches bool) *writer {
+	w := &writer{options: o, target: target, checker: newChecker(o, source, target), cutsBatches: cutsBatches}
 	w.key = checkpointKey(o, source, target)
 	if o.OriginHeader {
 		for _, name := range originsOf(source, target) {
@@ -74,6 +86,11 @@ func newWriter(ctx context.Context, o *Options, source, target *topic, sample []
 			}
 			return checkpointBytes
 		}))
+	if cutsBatches {
+		usual, _ := kgo.DefaultCompressor(codecs[codec]) // all these codecs are valid
+		options = append(append(options, squeeze.Unlimited()...),
+			kgo.WithCompressor(squeeze.Compressor{BatchBytes: target.batchBytes(), Usual: usual}))
+	}
 	w.producer = txn.NewProducer(txn.Config{ID: fmt.Sprintf("troupe-copy-%s-%.8x", target.name, sha256.Sum256(w.key)),
 		WithReason: refusals.Explain,
 		NewClient: func(own ...kgo.Opt) (*kgo.Client, error) {
@@ -94,6 +111,8 @@ func (w *writer) copyAll(ctx context.Context, p *plan, chunks <-chan chunk) (res
 		w.options.Progress(p.progress())
 		if errors.Is(stop, errComplete) {
 			return result, nil
+		} else if errors.Is(stop, errLargeRecord) {
+			return result, stop
 		} else if stop != nil {
 			return result, fmt.Errorf("%w\nRecords copied so far: %d. The next run continues there", stop, result.Total)
 		}
@@ -110,6 +129,10 @@ func (w *writer) copyAll(ctx context.Context, p *plan, chunks <-chan chunk) (res
 	_ = w.producer.Abort(aborting) // otherwise the next run or the transaction's timeout ends it
 	if txn.OutcomeOf(err) == txn.Fenced {
 		err = fmt.Errorf("another run has taken over this copy, or its transaction has timed out: %w", err)
+	}
+	if w.large != "" && fault.TooLarge(err) {
+		err = fmt.Errorf("%s: the record is too large for the target even when it is compressed: "+
+			"raise its max.message.bytes and segment.bytes", w.large)
 	}
 	return result, fmt.Errorf("%w\nRecords copied so far: at least %d", err, before+result.Records)
 }
@@ -128,7 +151,7 @@ func (w *writer) commit(ctx context.Context, state *checkpoint, fill func(*txn.W
 	if err != nil {
 		return err
 	}
-	current := topic{kafka: w.target.kafka, name: w.target.name}
+	current := topic{kafka: w.target.kafka, name: w.target.name, explain: w.target.explain}
 	if err := current.identify(ctx); err != nil || current.identity != w.target.identity {
 		return cmp.Or(err, fmt.Errorf("%s was created again or has grown during the copy", current.name))
 	}
@@ -152,7 +175,8 @@ func (w *writer) commit(ctx context.Context, state *checkpoint, fill func(*txn.W
 func (w *writer) fill(ctx context.Context, out *txn.Writer, state *checkpoint, chunks <-chan chunk) error {
 	interval, cancel := context.WithTimeout(ctx, commitInterval)
 	defer cancel()
-	for interval.Err() == nil {
+	w.large = ""
+	for before := state.Records; interval.Err() == nil && w.large == ""; {
 		switch c := w.pending; {
 		case c == nil:
 			select {
@@ -169,6 +193,10 @@ func (w *writer) fill(ctx context.Context, out *txn.Writer, state *checkpoint, c
 			w.pending = nil
 		case w.options.Rate > 0 && time.Until(w.due) > 0:
 			delay.For(interval, time.Until(w.due))
+		case w.isLarge(c.records[0]) && !w.cutsBatches:
+			return errLargeRecord
+		case w.isLarge(c.records[0]) && state.Records > before: // its refusal would abort the others
+			return nil
 		default:
 			if err := w.produce(ctx, out, state, c.records[0]); err != nil {
 				return err
@@ -179,25 +207,44 @@ func (w *writer) fill(ctx context.Context, out *txn.Writer, state *checkpoint, c
 	return context.Cause(ctx)
 }
 
+// errLargeRecord ends a run whose client would refuse the next record.
+var errLargeRecord = errors.New("a record fits the target only if it is compressed")
+
+func (w *writer) isLarge(r *kgo.Record) bool {
+	added := link.BytesOf(&kgo.Record{Headers: w.headers}, link.RecordOverhead)
+	return squeeze.SizeOf(r)+added > w.target.batchBytes()
+}
+
 func (w *writer) produce(ctx context.Context, out *txn.Writer, state *checkpoint, r *kgo.Record) error {
+	place := func() string { return fmt.Sprintf("%s/%d at offset %d", r.Topic, r.Partition, r.Offset) }
+	if w.isLarge(r) {
+		w.large = place()
+	}
 	r.Headers = append(slices.Clip(r.Headers), w.headers...)
 	partition, err := state.Routing.route(r, w.options.OrderByTime || state.Partition >= 0)
 	if err == nil {
 		err = w.checker.check(ctx, r)
 	}
 	if err != nil {
-		return fmt.Errorf("%s/%d at offset %d: %w", r.Topic, r.Partition, r.Offset, err)
+		return fmt.Errorf("%s: %w", place(), err)
 	}
 	if rate := w.options.Rate; rate > 0 {
 		if time.Since(w.due) > commitInterval { // a pause earns no burst
 			w.due = time.Now()
 		}
-		w.due = w.due.Add(time.Duration(sizeOf(r)) * time.Second / time.Duration(rate))
+		w.due = w.due.Add(time.Duration(link.BytesOf(r, headerOverhead)) * time.Second / time.Duration(rate))
 	}
 	state.Next[r.Partition] = r.Offset + 1
 	state.Records++
 	*r = kgo.Record{Topic: w.target.name, Partition: partition, Key: r.Key, Value: r.Value, Headers: r.Headers,
 		Timestamp: r.Timestamp}
+	if w.cutsBatches {
+		if w.unflushed+squeeze.SizeOf(r) > w.target.batchBytes() {
+			out.Flush()
+			w.unflushed = 0
+		}
+		w.unflushed += squeeze.SizeOf(r)
+	}
 	out.Produce(r)
 	return nil
 }

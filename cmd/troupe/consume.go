@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -18,6 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/apps/console/records/filter"
+	"github.com/troupe-broker/troupe/apps/recordfile"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/client/polling"
@@ -39,6 +42,7 @@ type consumeFlags struct {
 	registry   registryFlags
 	raw, exact bool
 	newGroup   bool
+	search     searchFlags
 }
 
 func newConsume() *cobra.Command {
@@ -49,6 +53,7 @@ func newConsume() *cobra.Command {
   troupe consume orders --from 1h --json
   troupe consume orders --from 2026-11-20T12:00:00Z --to 2026-11-20T13:00:00Z --partition 3
   troupe consume orders --format '%p/%o %t %k: %v\n'
+  troupe consume orders --until-end --record-key anna --filter 'value.total > 100'
   troupe consume orders --group billing --from start
   troupe consume jobs --queue workers --count 1 --ack reject
   troupe consume orders --registry localhost:8081`,
@@ -76,6 +81,7 @@ stored, and the first such record causes a warning. --json adds key_schema_id an
 	s.flag(c)
 	s.waitForBrokers(c, true)
 	s.registry.flag(c, &s.clusterAddress, brokersLogin)
+	s.search.flags(c)
 	f := c.Flags()
 	f.BoolVar(&s.raw, "raw", false, "print records as stored, without decoding them through the schema registry")
 	f.StringVar(&s.from, "from", "end", "where to start: start, end, an offset or a time; with --until-end or --to the default is start")
@@ -101,7 +107,15 @@ func (s *consumeFlags) run(c *cobra.Command, topic string) error {
 		}
 		s.format = "json"
 	}
-	format, formatName, err := parseFormat(s.format)
+	asJSON := sync.OnceValues(func() (id string, err error) {
+		err = s.withAdmin(c.Context(), func(a *kadm.Client) error {
+			cluster, err := a.BrokerMetadata(c.Context())
+			id = cluster.Cluster
+			return err
+		})
+		return id, err
+	})
+	format, formatName, err := parseFormat(s.format, asJSON)
 	if err != nil {
 		return err
 	}
@@ -130,23 +144,31 @@ func (s *consumeFlags) run(c *cobra.Command, topic string) error {
 	ctx, unread := whileRead(ctx, c.OutOrStdout())
 	defer unread()
 	if decoder != nil {
-		decoder.isExact = s.exact
-		format = decoder.format(ctx, format, formatName)
+		decoder.IsExact = s.exact
+		format = format.decoding(ctx, decoder, formatName, asJSON)
 	}
 	format = format.forOutput(c.OutOrStdout())
 	r := &recordPrinter{remaining: s.count, limited: s.count > 0, out: bufio.NewWriterSize(c.OutOrStdout(), 1<<16), format: format}
+	if r.search, err = s.newSearch(ctx, c, topic); err != nil {
+		return err
+	}
 	s.wait.out = c.ErrOrStderr()
 	return s.wait.during(ctx, func(ctx context.Context) error {
 		err := s.begin(ctx, topic, r)
 		if ctx.Err() != nil {
 			err = nil // an interrupt is a normal end
 		}
+		if r.search != nil {
+			for _, reason := range r.search.Omissions() {
+				printEscaped(s.wait.out, "troupe: warning: %v\n", reason)
+			}
+		}
 		return errors.Join(err, r.out.Flush())
 	})
 }
 
 // decoder returns nil if records are printed as they are stored.
-func (s *consumeFlags) decoder(topic string, problems io.Writer) (*recordDecoder, error) {
+func (s *consumeFlags) decoder(topic string, problems io.Writer) (*recordfile.Decoder, error) {
 	if s.raw {
 		return nil, nil
 	}
@@ -165,7 +187,9 @@ func (s *consumeFlags) decoder(topic string, problems io.Writer) (*recordDecoder
 	if err != nil {
 		return nil, err
 	}
-	return newRecordDecoder(client, s.registry.qualify(topic), problems), nil
+	return recordfile.NewDecoder(client, s.registry.qualify(topic), func(err error) {
+		printEscaped(problems, "troupe: warning: %v\n", withRegistryRemedy(err))
+	}), nil
 }
 
 // begin reads as a member of a group, or from partitions.
@@ -319,6 +343,8 @@ type recordPrinter struct {
 	out       *bufio.Writer
 	format    format
 	poller    polling.Poller
+	// search is nil if all records are printed.
+	search *filter.Search
 }
 
 func (r *recordPrinter) printAll(ctx context.Context, client *kgo.Client) error {
@@ -354,6 +380,11 @@ func (r *recordPrinter) printRecord(record *kgo.Record) error {
 	}
 	if !wanted || record.Attrs.IsControl() {
 		return nil
+	}
+	if r.search != nil {
+		if matches, err := r.search.Match(record); !matches || err != nil {
+			return err
+		}
 	}
 	r.remaining--
 	return r.format(r.out, record)

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"context"
 	"encoding/json"
 	"io"
 	"strings"
@@ -11,12 +13,12 @@ import (
 )
 
 // parseFormat parses the value of --format. It also returns "value", "json" or the template.
-func parseFormat(text string) (_ format, name string, err error) {
+func parseFormat(text string, asJSON jsonFormat) (_ format, name string, err error) {
 	switch name = strings.ToLower(text); name {
 	case "value":
 		return writeValue, name, nil
 	case "json":
-		return writeJSON, name, nil
+		return asJSON.undecoded, name, nil
 	case "key-value":
 		text = `%k\t%v\n`
 	}
@@ -35,12 +37,52 @@ func writeValue(w io.Writer, r *kgo.Record) error {
 	return err
 }
 
-func writeJSON(w io.Writer, r *kgo.Record) error {
-	return writeDecodedJSON(w, r, recordfile.Decoded{}, recordfile.Decoded{})
+// jsonFormat prints records as JSON. It returns the ID of their cluster.
+type jsonFormat func() (string, error)
+
+func (f jsonFormat) undecoded(w io.Writer, r *kgo.Record) error {
+	return f.write(w, r, recordfile.Decoded{}, recordfile.Decoded{})
 }
 
-func writeDecodedJSON(w io.Writer, r *kgo.Record, key, value recordfile.Decoded) error {
+func (f jsonFormat) write(w io.Writer, r *kgo.Record, key, value recordfile.Decoded) (err error) {
 	j := recordfile.RecordOf(r, key, value)
 	j.DeliveryCount = deliveryCount(r)
+	if recordfile.NeedsCluster(r, key.JSON != nil, value.JSON != nil) {
+		if j.Cluster, err = f(); err != nil {
+			return err
+		}
+	}
 	return json.NewEncoder(jsonWriter{w}).Encode(j)
+}
+
+// decoding returns a format that decodes the parts which it prints. name comes from parseFormat.
+func (f format) decoding(ctx context.Context, d *recordfile.Decoder, name string, asJSON jsonFormat) format {
+	if name == "json" {
+		d.Print = func(text json.RawMessage) ([]byte, error) {
+			var printed bytes.Buffer
+			err := json.NewEncoder(jsonWriter{&printed}).Encode(text)
+			return bytes.TrimSpace(printed.Bytes()), err
+		}
+	}
+	return func(w io.Writer, r *kgo.Record) error {
+		var key, value recordfile.Decoded
+		shown := *r
+		if name == "json" || strings.Contains(name, "%k") {
+			if key = d.Key(ctx, r); key.JSON != nil {
+				shown.Key = key.JSON
+			}
+		}
+		if name == "json" || name == "value" || strings.Contains(name, "%v") {
+			if value = d.Value(ctx, r); value.JSON != nil {
+				shown.Value = value.JSON
+			}
+		}
+		switch {
+		case ctx.Err() != nil && (key.Err != nil || value.Err != nil):
+			return ctx.Err() // so a group does not commit the record
+		case name == "json":
+			return asJSON.write(w, r, key, value)
+		}
+		return f(w, &shown)
+	}
 }

@@ -131,5 +131,5 @@ func each(c *cobra.Command, do func(*cobra.Command)) {
 func FuzzCompile(f *testing.F) {
 	f.Add(`%p/%o %t %k: %v\n`)
 	f.Add(`%`)
-	f.Fuzz(func(_ *testing.T, template string) { _, _, _ = parseFormat(template) })
+	f.Fuzz(func(_ *testing.T, template string) { _, _, _ = parseFormat(template, nil) })
 }

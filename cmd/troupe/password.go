@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/troupe-broker/troupe/apps/recordfile"
 	"github.com/troupe-broker/troupe/apps/security"
 )
 
@@ -53,19 +54,19 @@ func (p *passwordSource) read(c *cobra.Command, purpose string, confirm bool) (s
 // readPassword reads a text whose only line is a password. Its line end, also that of Windows, does
 // not count; blanks do.
 func readPassword(in io.Reader, name string) (string, error) {
-	lines := newTextReader(io.LimitReader(in, 2*security.PasswordBytesMax))
-	first, err := lines.next()
+	lines := recordfile.NewLineReader(io.LimitReader(in, 2*security.PasswordBytesMax))
+	first, err := lines.Next()
 	switch {
 	case errors.Is(err, io.EOF), err == nil && len(first) == 0:
 		return "", fmt.Errorf("%s: the first line is empty: write the password there", name)
-	case errors.Is(err, errUTF16):
+	case errors.Is(err, recordfile.ErrUTF16):
 		return "", fmt.Errorf("%s: this is UTF-16 text: save it as UTF-8", name)
 	case err != nil:
 		return "", fmt.Errorf("%s: %w", name, err)
 	}
 	password := string(first)
 	for {
-		more, err := lines.next()
+		more, err := lines.Next()
 		if errors.Is(err, io.EOF) {
 			return password, nil
 		}

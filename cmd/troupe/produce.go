@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/apps/recordfile"
+	"github.com/troupe-broker/troupe/internal/client/partitioner"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 // produceFlags are the flags of the command.
@@ -33,9 +35,9 @@ type produceFlags struct {
 	whole       bool
 	encoder     recordEncoder
 
-	json, keepPartitions, anyOrder bool
-	// order spans all files of --json.
-	order recordfile.KeyOrder
+	json, raw, dryRun bool
+	skip              int
+	importer          recordfile.Import
 }
 
 func newProduce() *cobra.Command {
@@ -56,8 +58,8 @@ While no broker acknowledges records it reports what it waits for, and it gives 
 With --schema each line is JSON, which is encoded with the schema and gets its id. Blank lines are skipped. The command stops at the
 first line that does not match the schema, after producing the earlier lines.
 
-With --json the input has whole records, as 'troupe consume --json' or 'kcat -J' print them. They keep their keys,
-headers, timestamps and schemas. See docs/develop/replay.md.`,
+With --json the input has whole records, as 'troupe consume --json', the console, kcat, rpk, kaf, kafkactl, AKHQ
+or kafbat export them. They keep their keys, headers, timestamps and schemas. See docs/develop/replay.md.`,
 		RunE: func(c *cobra.Command, args []string) error { return p.run(c, args[0], args[1:]) },
 	}
 	p.flag(c)
@@ -74,8 +76,13 @@ headers, timestamps and schemas. See docs/develop/replay.md.`,
 	f.Int32Var(&p.partition, "partition", -1, "the partition; -1 chooses by key, or evenly")
 	f.BoolVar(&p.whole, "whole", false, "each file is one record, rather than each line")
 	f.BoolVar(&p.json, "json", false, "read records as 'troupe consume --json' or 'kcat -J' print them")
-	f.BoolVar(&p.keepPartitions, "keep-partitions", false, "with --json, write each record to the partition that it names")
-	f.BoolVar(&p.anyOrder, "any-order", false, "with --json, accept a key whose records come from several partitions")
+	f.BoolVar(&p.importer.KeepPartitions, "keep-partitions", false, "with --json, write each record to the partition that it names")
+	f.BoolVar(&p.importer.AnyOrder, "any-order", false, "with --json, accept a key whose records come from several partitions")
+	f.BoolVar(&p.importer.OrderByTime, "order-by-time", false, "with --json, merge the partitions in the input by timestamp")
+	f.BoolVar(&p.raw, "raw", false, "with --json, accept undecoded schema IDs from another cluster")
+	f.StringVar(&p.importer.Partitioner, "partitioner", "", "place keys with "+partitioner.Names)
+	f.IntVar(&p.skip, "skip", 0, "leave out the first `N` records, to continue after an error")
+	f.BoolVar(&p.dryRun, "dry-run", false, "check the input, and write nothing")
 	return c
 }
 
@@ -127,7 +134,11 @@ func (p *produceFlags) run(c *cobra.Command, name string, files []string) error 
 		printEscaped(p.wait.out, "troupe: warning: %d of %d lines lack the --key-separator %s, so their records have no key\n",
 			s.keyless, s.sent, p.separator)
 	}
-	return s.result(err)
+	if err = s.result(err); err == nil && p.dryRun {
+		count := text.Plural(max(s.sent-p.skip, 0), "record")
+		printEscaped(c.OutOrStdout(), "%s would be written to %s\n", count, topic)
+	}
+	return err
 }
 
 var codecs = map[string]kgo.CompressionCodec{"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
@@ -149,8 +160,10 @@ func (p *produceFlags) options(topic string) ([]kgo.Opt, error) {
 	default:
 		return nil, usagef("--acks %s: write all, 1 or 0", p.acks)
 	}
-	if p.partition >= 0 || p.keepPartitions {
+	if p.partition >= 0 {
 		options = append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	} else if p.json || p.importer.Partitioner != "" {
+		options = append(options, kgo.RecordPartitioner(partitioner.Named(&p.importer.Partitioner)))
 	}
 	return options, nil
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"io"
 	"time"
 
@@ -19,64 +18,56 @@ func (p *produceFlags) checkJSONFlags(c *cobra.Command) error {
 			return usagef("--json takes keys and values from each record's fields: leave out --%s", name)
 		}
 	}
-	if p.keepPartitions && (!p.json || p.partition >= 0) {
+	switch im := &p.importer; {
+	case im.KeepPartitions && (!p.json || p.partition >= 0 || im.Partitioner != ""):
 		return usagef("--keep-partitions needs --json, and no other choice of a partition")
+	case im.Partitioner != "" && p.partition >= 0:
+		return usagef("--partitioner and a partition do not go together")
+	case (im.OrderByTime || p.raw) && !p.json:
+		return usagef("--order-by-time and --raw need --json")
+	case p.dryRun && (isFile(p.encoder.key.schema) || isFile(p.encoder.value.schema)):
+		return usagef("--dry-run would have to register the schema's file: register it first, and name its subject")
 	}
-	return nil
+	return checkPartitioner(p.importer.Partitioner)
 }
 
-// inputJSON sends the records of a file for --json.
-func (s *recordSender) inputJSON(ctx context.Context, in io.Reader, name string) error {
-	e := &s.produce.encoder
-	parser := recordfile.Parser{Topic: e.registry.qualify(s.topic), Registry: e.registry.open,
-		Key: e.key.encoder, Value: e.value.encoder}
-	if s.produce.keepPartitions {
-		topics, err := existingTopics(ctx, kadm.NewClient(s.client), s.topic)
-		if err != nil {
-			return err
-		}
-		parser.Partitions = int32(len(topics[s.topic].Partitions))
+// importJSON sends the records of the input for --json.
+func (s *recordSender) importJSON(ctx context.Context, in io.Reader, files []string) error {
+	p, im, a := s.produce, &s.produce.importer, kadm.NewClient(s.client)
+	cluster, err := a.Metadata(ctx, s.topic)
+	if err == nil && im.KeepPartitions {
+		_, err = existingTopics(ctx, a, s.topic)
 	}
+	if err != nil {
+		return err
+	}
+	im.Parser = recordfile.Parser{Topic: p.encoder.registry.qualify(s.topic), Registry: p.encoder.registry.open,
+		Key: p.encoder.key.encoder, Value: p.encoder.value.encoder}
+	if !p.raw {
+		im.Parser.Cluster = cluster.Cluster
+	}
+	im.Target = recordfile.Target{Name: s.topic, IsCompacted: s.limits.keyRequired,
+		Partitions: int32(len(cluster.Topics[s.topic].Partitions))}
+	im.IsToOnePartition = p.partition >= 0
+	im.Note = func(note string) { printEscaped(p.wait.out, "troupe: note: %s\n", note) }
 	hasWarned := false
-	for objects := recordfile.NewScanner(in); !s.refused(); {
-		object, line, err := objects.Next()
-		from := recordOrigin{file: name, line: line}
-		if errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return s.badInput(from, err)
-		}
-		r, err := parser.Parse(ctx, object)
-		if err != nil {
-			return s.badInput(from, withRegistryRemedy(err))
-		}
+	from, err := im.Run(ctx, in, files, func(r *kgo.Record, from recordfile.Origin) bool {
 		if millis := r.Timestamp.UnixMilli(); !hasWarned && s.limits.expires(millis) {
 			hasWarned = true
-			printEscaped(s.produce.wait.out, "troupe: warning: %s is from %s, so retention may soon delete it: "+
+			printEscaped(p.wait.out, "troupe: warning: %s is from %s, so retention may soon delete it: "+
 				"check the retention.ms of %s\n", from.String(), r.Timestamp.UTC().Format(time.RFC3339), s.topic)
 		}
-		if err := s.produce.checkOrder(r, from); err != nil {
-			return s.badInput(from, err)
-		}
-		if !s.produce.keepPartitions {
-			r.Partition = s.template.Partition
+		if im.IsToOnePartition {
+			r.Partition = p.partition
 		}
 		r.Headers = append(r.Headers, s.template.Headers...)
-		s.sent++
 		s.send(ctx, r, from)
+		return !s.refused()
+	})
+	if err != nil {
+		return s.badInput(from, withRegistryRemedy(err))
 	}
 	return nil
-}
-
-func (p *produceFlags) checkOrder(r *kgo.Record, from recordOrigin) error {
-	if p.keepPartitions || p.anyOrder {
-		return nil
-	}
-	warning, err := p.order.Observe(r)
-	if warning != "" {
-		printEscaped(p.wait.out, "troupe: warning: %s: %s\n", from.String(), warning)
-	}
-	return err
 }
 
 // expires reports whether a timestamp is older than the topic's retention.

@@ -14,6 +14,7 @@ import (
 	"github.com/bufbuild/protocompile/parser/fastscan"
 	"golang.org/x/term"
 
+	"github.com/troupe-broker/troupe/apps/recordfile"
 	"github.com/troupe-broker/troupe/internal/format/schemas/detect"
 	schemaformat "github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/internal/registry/prototree"
@@ -26,7 +27,7 @@ type schemaFile struct {
 	text string
 }
 
-func (f *schemaFile) String() string { return recordOrigin{file: f.path}.String() }
+func (f *schemaFile) String() string { return recordfile.Origin{File: f.path}.String() }
 
 // isFile reports whether an argument that can also be a subject names a file or a pipe.
 func isFile(argument string) bool {
@@ -92,13 +93,13 @@ var errSaveAsUTF8 = errors.New("this is UTF-16 text: save it as UTF-8 (iconv -f 
 
 // asUTF8 returns a text without its byte order mark, or an error for another encoding.
 func asUTF8(content []byte) ([]byte, error) {
-	if isUTF16(content[:min(len(content), 8)]) {
+	if recordfile.IsUTF16(content[:min(len(content), 8)]) {
 		return nil, errSaveAsUTF8
 	}
 	if !utf8.Valid(content) {
 		return nil, errors.New("it is not UTF-8: save it as UTF-8 (iconv -f WINDOWS-1252 -t UTF-8)")
 	}
-	return bytes.TrimPrefix(content, utf8Mark), nil
+	return bytes.TrimPrefix(content, []byte("\ufeff")), nil
 }
 
 func parseSchemaType(name string) (schemaformat.Type, error) {

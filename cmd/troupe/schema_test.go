@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/apps/recordfile"
 	schemaformat "github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
@@ -144,7 +145,8 @@ func TestDecoder(t *testing.T) {
 	}
 	header := []kgo.RecordHeader{{Key: wire.ValueHeader, Value: wire.SchemaID{IsGUID: true, GUID: wire.GUID{7}}.Append(nil)}}
 	var out, problems bytes.Buffer
-	write := newRecordDecoder(client, "t", &problems).format(context.Background(), writeValue, "value")
+	decoder := recordfile.NewDecoder(client, "t", func(err error) { problems.WriteString("warning: " + err.Error()) })
+	write := format(writeValue).decoding(context.Background(), decoder, "value", nil)
 	for _, r := range []*kgo.Record{
 		{Value: []byte{2}, Headers: header}, {Key: make([]byte, 8), Value: []byte("plain")}, {Value: []byte("\x00\x00\x00\x00\x01a")},
 		{Value: []byte("\x00\x00\x00\x00\x02b")}, {Value: []byte{4}, Headers: header}, {Value: []byte("\x02c"), Headers: header},
@@ -180,7 +182,7 @@ func TestInvalidRecordNamesItsLine(t *testing.T) {
 		ErrorRecords: []kmsg.ProduceResponseTopicPartitionErrorRecord{{RelativeOffset: 1, ErrorMessage: new("it is odd")}},
 	}}}}})
 	for i, partition := range []int32{1, 0, 1, 1} {
-		s.recordDone(recordOrigin{line: i + 1}, &kgo.Record{Partition: partition}, kerr.InvalidRecord)
+		s.recordDone(recordfile.Origin{Line: i + 1}, &kgo.Record{Partition: partition}, kerr.InvalidRecord)
 	}
 	if err := s.result(errors.New("ignored")); !strings.Contains(err.Error(), "refused line 3 of the standard input: it is odd") {
 		t.Error(err)

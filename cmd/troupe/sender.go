@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"unicode"
@@ -16,20 +18,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/apps/recordfile"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/refusal"
+	"github.com/troupe-broker/troupe/internal/client/squeeze"
 )
 
 // recordSender writes records without waiting for earlier ones. It remembers the first failed
 // record.
 type recordSender struct {
-	client   *kgo.Client
-	produce  *produceFlags
-	topic    string
-	template kgo.Record
-	limits   topicLimits
-	refusals refusal.Log
-	sent     int
+	client *kgo.Client
+	// batchBytes is the client's limit. large connects the client for the records beyond it.
+	batchBytes int
+	large      func() (*kgo.Client, error)
+	produce    *produceFlags
+	topic      string
+	template   kgo.Record
+	limits     topicLimits
+	refusals   refusal.Log
+	sent       int
 	// keyless counts the lines that lack the separator.
 	keyless int
 
@@ -39,30 +46,12 @@ type recordSender struct {
 	first   *failedRecord // the first of them in the input
 	// invalid has the origins of the records that have failed in the partition of the first, if that
 	// is invalid. They begin with those of the refused batch.
-	invalid []recordOrigin
-}
-
-// recordOrigin is where a record comes from: a file, or the standard input if file is empty, and
-// the line, 0 for the whole input.
-type recordOrigin struct {
-	file string
-	line int
-}
-
-func (o recordOrigin) String() string {
-	where := o.file
-	if where == "" {
-		where = "the standard input"
-	}
-	if o.line == 0 {
-		return where
-	}
-	return fmt.Sprintf("line %d of %s", o.line, where)
+	invalid []recordfile.Origin
 }
 
 // failedRecord is a record that was not written.
 type failedRecord struct {
-	from      recordOrigin
+	from      recordfile.Origin
 	partition int32
 	err       error
 }
@@ -92,7 +81,16 @@ func (s *recordSender) run(ctx context.Context, options []kgo.Opt, in io.Reader,
 	if s.produce.compression == "none" { // a longer record may fit a segment when it is compressed
 		limit = int32(s.limits.storedBytes())
 	}
-	options = append(options, kgo.ProducerBatchMaxBytes(min(max(limit, batchBytesMin), batchBytesMax)))
+	s.batchBytes = int(min(max(limit, batchBytesMin), batchBytesMax))
+	options = append(options, kgo.ProducerBatchMaxBytes(int32(s.batchBytes)))
+	s.large = sync.OnceValues(func() (*kgo.Client, error) {
+		large, err := s.produce.dial(ctx, slices.Concat(options, squeeze.Unlimited(),
+			[]kgo.Opt{kgo.WithCompressor(s.compressor())})...)
+		if err == nil {
+			context.AfterFunc(ctx, large.Close)
+		}
+		return large, err
+	})
 	s.client, err = s.produce.dial(ctx, options...)
 	if err != nil {
 		return err
@@ -102,6 +100,15 @@ func (s *recordSender) run(ctx context.Context, options []kgo.Opt, in io.Reader,
 	err = errors.Join(err, s.client.Flush(ctx))
 	s.explainPolicy(ctx)
 	return err
+}
+
+// compressor returns the compressor for large records. Lines are compressed only on request.
+func (s *recordSender) compressor() squeeze.Compressor {
+	if s.produce.compression == "none" && !s.produce.json {
+		return squeeze.Compressor{BatchBytes: math.MaxInt}
+	}
+	usual, _ := kgo.DefaultCompressor(codecs[s.produce.compression]) // all these codecs are valid
+	return squeeze.Compressor{BatchBytes: int(s.limits.storedBytes()), Usual: usual}
 }
 
 // explainPolicy names the mirror, the stream or the limit for which the broker has refused a
@@ -131,6 +138,8 @@ func (s *recordSender) result(err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
+	case s.first != nil && s.produce.dryRun:
+		return fmt.Errorf("%s: %v would not be written: %w", s.topic, s.first.from, s.first.err)
 	case s.first != nil:
 		return fmt.Errorf("%s: %d records were not written, the first from %v: %w\nRecords sent: %d. Any further input was not read",
 			s.topic, s.failed, s.first.from, s.explainInvalid(), s.sent)
@@ -141,6 +150,9 @@ func (s *recordSender) result(err error) error {
 }
 
 func (s *recordSender) all(ctx context.Context, in io.Reader, files []string) error {
+	if s.produce.json {
+		return s.importJSON(ctx, in, files)
+	}
 	if len(files) == 0 {
 		return s.input(ctx, in, "")
 	}
@@ -162,9 +174,6 @@ func (s *recordSender) file(ctx context.Context, path string) error {
 }
 
 func (s *recordSender) input(ctx context.Context, in io.Reader, name string) error {
-	if s.produce.json {
-		return s.inputJSON(ctx, in, name)
-	}
 	if s.produce.whole {
 		content, err := io.ReadAll(in)
 		if err != nil {
@@ -172,24 +181,24 @@ func (s *recordSender) input(ctx context.Context, in io.Reader, name string) err
 		}
 		r := s.template
 		r.Value = content
-		return s.encodeAndSend(ctx, &r, recordOrigin{file: name})
+		return s.encodeAndSend(ctx, &r, recordfile.Origin{File: name})
 	}
-	for lines := newTextReader(in); !s.refused(); {
-		line, err := lines.next()
+	for lines := recordfile.NewLineReader(in); !s.refused(); {
+		line, err := lines.Next()
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
 		isJSON := s.produce.encoder.isOn()
-		if isJSON && errors.Is(err, errUTF16) {
+		if isJSON && errors.Is(err, recordfile.ErrUTF16) {
 			err = errSaveAsUTF8
 		}
 		if err != nil {
-			return fmt.Errorf("%v: %w", recordOrigin{file: name}, err)
+			return fmt.Errorf("%v: %w", recordfile.Origin{File: name}, err)
 		}
 		if isJSON && len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
-		r, from := s.record(line), recordOrigin{file: name, line: lines.line}
+		r, from := s.record(line), recordfile.Origin{File: name, Line: lines.Line}
 		if sep := s.produce.separator; sep != "" && r.Key == nil {
 			if s.sent == 0 && strings.ContainsFunc(sep, isInWord) { // in kcat, -k is the key
 				return fmt.Errorf("%v lacks the --key-separator %s: for the key of every record, write --record-key", from, sep)
@@ -205,7 +214,7 @@ func (s *recordSender) input(ctx context.Context, in io.Reader, name string) err
 
 func isInWord(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
 
-func (s *recordSender) encodeAndSend(ctx context.Context, r *kgo.Record, from recordOrigin) error {
+func (s *recordSender) encodeAndSend(ctx context.Context, r *kgo.Record, from recordfile.Origin) error {
 	err := s.produce.decodeBase64(&r.Key, &r.Value)
 	if err == nil {
 		err = s.produce.encoder.encode(r)
@@ -213,14 +222,21 @@ func (s *recordSender) encodeAndSend(ctx context.Context, r *kgo.Record, from re
 	if err != nil {
 		return s.badInput(from, err)
 	}
-	s.sent++
 	s.send(ctx, r, from)
 	return nil
 }
 
 // badInput adds the place of a record, and how many were sent, to its error.
-func (s *recordSender) badInput(from recordOrigin, err error) error {
-	return withAdvice(fmt.Errorf("%v: %w", from, err), fmt.Sprintf("Records sent before it: %d. Nothing after it is sent.", s.sent))
+func (s *recordSender) badInput(from recordfile.Origin, err error) error {
+	err = fmt.Errorf("%v: %w", from, err)
+	if s.produce.dryRun {
+		return err
+	}
+	advice := fmt.Sprintf("Records sent before it: %d. Nothing after it is sent.", s.sent)
+	if s.sent > 0 {
+		advice += fmt.Sprintf(" --skip %d continues there.", s.sent)
+	}
+	return withAdvice(err, advice)
 }
 
 // record converts a line to a record.
@@ -245,25 +261,55 @@ func (s *recordSender) refused() bool {
 	return s.first != nil
 }
 
-func (s *recordSender) send(ctx context.Context, r *kgo.Record, from recordOrigin) {
+func (s *recordSender) send(ctx context.Context, r *kgo.Record, from recordfile.Origin) {
+	if s.sent++; s.sent <= s.produce.skip {
+		return
+	}
 	s.mu.Lock()
 	s.waiting++
 	s.mu.Unlock()
 	s.produce.wait.begin()
-	if s.limits.keyRequired && r.Key == nil {
-		s.recordDone(from, r, errNoKey)
-		return
-	}
-	s.client.Produce(ctx, r, func(r *kgo.Record, err error) {
+	done := func(r *kgo.Record, err error) {
 		// After the command has given up it is unknown whether the record was written.
 		if ctx.Err() == nil {
 			s.recordDone(from, r, err)
 		}
-	})
+	}
+	switch {
+	case s.limits.keyRequired && r.Key == nil:
+		done(r, errNoKey)
+	case squeeze.SizeOf(r) > s.batchBytes:
+		done(r, s.sendLarge(ctx, r))
+	case s.produce.dryRun:
+		done(r, nil)
+	default:
+		s.client.Produce(ctx, r, done)
+	}
+}
+
+// sendLarge writes a record whose size only the broker can judge. It waits for the records before
+// it, and for its own result, so that no later record of its key is written after a refusal.
+func (s *recordSender) sendLarge(ctx context.Context, r *kgo.Record) error {
+	// Without an acknowledgement a refusal would go unnoticed.
+	if s.produce.dryRun || s.produce.acks == "0" {
+		if !s.compressor().MayFit(r, int(s.limits.storedBytes())) {
+			return kerr.MessageTooLarge
+		} else if s.produce.dryRun {
+			return nil
+		}
+	}
+	large, err := s.large()
+	if err := cmp.Or(err, s.client.Flush(ctx)); err != nil {
+		return err
+	}
+	if s.refused() {
+		return errors.New("an earlier record was refused")
+	}
+	return large.ProduceSync(ctx, r).FirstErr()
 }
 
 // recordDone counts the result of a record.
-func (s *recordSender) recordDone(from recordOrigin, r *kgo.Record, err error) {
+func (s *recordSender) recordDone(from recordfile.Origin, r *kgo.Record, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waiting--

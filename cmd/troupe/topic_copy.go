@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/topiccopy"
 	"github.com/troupe-broker/troupe/internal/client/clientconfig"
+	"github.com/troupe-broker/troupe/internal/client/partitioner"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/format/units"
 	"github.com/troupe-broker/troupe/internal/format/when"
@@ -55,7 +56,7 @@ Consumers with isolation.level=read_committed see each record once. See docs/dev
 	f.Int32VarP(&o.Partitions, "partitions", "p", 0, "number of partitions of a new target; defaults to the source's")
 	f.Int16VarP(&o.Replicas, "replicas", "r", 0, "replication factor of a new target")
 	f.StringArrayVarP(&t.configs, "config", "c", nil, "a setting of a new target, `name=value`; may be repeated")
-	f.StringVar(&o.Partitioner, "partitioner", "", "place keys with "+topiccopy.PartitionerNames)
+	f.StringVar(&o.Partitioner, "partitioner", "", "place keys with "+partitioner.Names)
 	f.BoolVar(&o.OrderByTime, "order-by-time", false, "order a key that is in several partitions by its timestamps")
 	f.BoolVar(&o.Append, "append", false, "allow a target that has other records")
 	f.StringVar(&o.Name, "name", "", "the name of a separate copy between the same topics")
@@ -97,12 +98,19 @@ func (t *topicCopyFlags) parse(from, to string) error {
 	switch {
 	case errs[4] != nil || o.Rate < 0:
 		return usagef("--rate %s: write bytes per second, such as 50MiB", t.rate)
-	case !topiccopy.IsPartitioner(o.Partitioner):
-		return usagef("--partitioner %s: write %s", o.Partitioner, topiccopy.PartitionerNames)
+	case checkPartitioner(o.Partitioner) != nil:
+		return checkPartitioner(o.Partitioner)
 	case t.targetRegistry != "" && !o.OtherCluster:
 		return usagef("--target-registry is for --target-cluster, which is not given")
 	}
 	return cmp.Or(errs[:]...)
+}
+
+func checkPartitioner(name string) error {
+	if name != "" && partitioner.ByName[name] == nil {
+		return usagef("--partitioner %s: write %s", name, partitioner.Names)
+	}
+	return nil
 }
 
 // openTargetRegistry ignores the environment, which names the source's registry.

@@ -3,6 +3,7 @@
 package copies
 
 import (
+	"crypto/rand"
 	"fmt"
 	"os"
 	"slices"
@@ -206,11 +207,13 @@ func TestAGrownSource(t *testing.T) {
 
 func TestRecordsThatDoNotFitTheTarget(t *testing.T) {
 	c := withSource(t, "-p 1", 10)
-	more := []*kgo.Record{{Value: []byte(strings.Repeat("x", 6<<20))}, {Timestamp: time.Now().AddDate(-1, 0, 0)}}
+	more := []*kgo.Record{{Value: make([]byte, 6<<20)}, {Timestamp: time.Now().AddDate(-1, 0, 0)}}
+	rand.Read(more[0].Value)
+	c.run("topic alter a -c max.message.bytes=7000000")
 	c.write("a", more, kgo.ProducerBatchMaxBytes(8<<20))
-	c.refused("topic copy a b -c retention.ms=1h", "a/0 at offset 0", "the target would delete it")
+	c.refused("topic copy a b -c retention.ms=1h -c max.message.bytes=1000000", "a/0 at offset 0", "the target would delete it")
 	c.run("topic alter b -c retention.ms=7d")
-	c.refused("topic copy a b", "a/0 at offset 10", "max.message.bytes", "so far: 10")
+	c.refused("topic copy a b", "a/0 at offset 10", "max.message.bytes", "so far: at least 10")
 	c.run("topic alter b -c max.message.bytes=7000000")
 	c.run("topic copy a b", "may soon delete 1 record")
 	c.wantRecords("b", append(numbered(0, 10), more...), byPartition)
@@ -230,4 +233,16 @@ func TestSettingsAndOrigins(t *testing.T) {
 	c.run("topic describe c --json", `"origin.topics": "other,a,b,first"`)
 	c.run("topic copy a d --origin-header")
 	c.run("consume d --from start -n 1 -f %h", "troupe-origin-topic=a,troupe-origin-topic=first")
+}
+
+func TestMarkersAndAbortedRecordsAreNoLostTombstones(t *testing.T) {
+	c := withSource(t, "-p 1 -c cleanup.policy=compact -c delete.retention.ms=1", 10)
+	c.run("topic copy a b")
+	writer := c.client(kgo.TransactionalID("shop"), kgo.DefaultProduceTopic("a"))
+	for _, end := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
+		c.must(writer.BeginTransaction())
+		c.must(writer.ProduceSync(t.Context(), numbered(10, 12)...).FirstErr())
+		c.must(writer.EndTransaction(t.Context(), end))
+	}
+	c.run("topic copy a b", "copied 2 records")
 }

@@ -3,21 +3,26 @@
 package copies
 
 import (
+	"bufio"
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/partitioner"
 )
 
 var seed = flag.Uint64("copies.seed", 1, "the seed of the records and of the pauses before kills")
 
 var awkward = []string{"null", `"`, `\`, `\u0041`, "\r\n", "\x00", "\x7f", "é😀", "\ufeff", "\ufffd", "\u202e", "<&>",
-	"{", "}", "[", ",", ":", " ", "\xed\xa0\x80", "\u2028"}
+	"{", "}", "[", ",", ":", " ", "\xed\xa0\x80", "\u2028", `{"a": 1}`, "1.10"}
 
 func arbitraryBytes(random *rand.Rand, size int) []byte {
 	content := []byte{}
@@ -38,13 +43,13 @@ func arbitraryBytes(random *rand.Rand, size int) []byte {
 }
 
 // fill creates a topic with arbitrary records, of which some are aborted. It returns the others.
-func (c cluster) fill(topic string, random *rand.Rand) (committed []*kgo.Record) {
+func (c cluster) fill(topic string, random *rand.Rand, options ...kgo.Opt) (committed []*kgo.Record) {
 	c.run("topic create -p 3 -c retention.ms=-1 " + topic)
 	keys := make([][]byte, 200)
 	for i := range keys {
 		keys[i] = arbitraryBytes(random, 20)
 	}
-	client := c.client(kgo.TransactionalID(topic))
+	client := c.client(append(options, kgo.TransactionalID(topic))...)
 	for round := range 20 {
 		records := make([]*kgo.Record, 400)
 		for i := range records {
@@ -125,6 +130,51 @@ func TestArbitraryRecordsSurviveKills(t *testing.T) {
 			}
 			source.run(line, `"records": 0`)
 			target.wantRecords(topic+"-copy", want, order)
+		})
+	}
+}
+
+// consoleExport starts a console, and downloads a topic from it.
+func (c cluster) consoleExport(topic, flags string) string {
+	console := c.command("console --listen 127.0.0.1:0" + flags)
+	out, err := console.StdoutPipe()
+	c.must(err)
+	c.must(console.Start())
+	defer console.Wait()
+	defer console.Process.Kill()
+	line, err := bufio.NewReader(out).ReadString('\n')
+	c.must(err)
+	address := strings.TrimSuffix(strings.Fields(line[strings.Index(line, "http://"):])[0], "/")
+	response, err := http.Get(address + "/records-export?topic=" + topic)
+	c.must(err)
+	defer response.Body.Close()
+	file, err := io.ReadAll(response.Body)
+	c.must(err)
+	return string(file)
+}
+
+// Each way out and back in ends in a topic of the source's size, without a flag for partitions.
+func TestArbitraryRecordsKeepTheirPartitionsOnEachWay(t *testing.T) {
+	t.Parallel()
+	for name := range partitioner.ByName {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, source := startOrKafka(t)
+			want := c.fill(source, rand.New(rand.NewPCG(*seed, 1)), kgo.RecordPartitioner(partitioner.Named(&name)))
+			c.run("topic copy " + source + " " + source + "-copy")
+			c.wantRecords(source+"-copy", want, byPartition)
+			for way, saved := range map[string]string{
+				"consume": c.run("consume --until-end --read-committed --json " + source),
+				"kcat":    c.dump(source),
+				"console": c.consoleExport(source, ""),
+			} {
+				for i, flags := range []string{"", " --order-by-time"} {
+					topic := fmt.Sprint(source, "-", way, i)
+					c.run("topic create -p 3 -c retention.ms=-1 " + topic)
+					c.run("produce --json " + topic + " " + c.file("saved", saved) + flags)
+					c.wantRecords(topic, want, byPartition)
+				}
+			}
 		})
 	}
 }

@@ -63,6 +63,17 @@ func TestRecordsWithSchemasCanBeEdited(t *testing.T) {
 	c.wantRecords("b", want, byPartition)
 }
 
+func TestTheConsolesExportKeepsSchemas(t *testing.T) {
+	c := startWithSchemas(t)
+	saved := c.consoleExport("a", " --registry "+c.registry)
+	if !strings.Contains(saved, `"value_schema_id":1`) {
+		t.Errorf("the export is %s", saved)
+	}
+	// The fourth record has an unknown field.
+	c.refused("produce b --json --registry "+c.registry+" "+c.file("saved", saved), "line 4 of", "does not restore")
+	c.wantRecords("b", withSchemas("Oslo")[:3], byKey)
+}
+
 func TestAnExportHasNoHiddenContent(t *testing.T) {
 	c := startWithSchemas(t)
 	flags := " --json --registry " + c.registry + " "

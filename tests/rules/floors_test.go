@@ -109,7 +109,7 @@ var layers = []layer{
 		allowed: []string{clients, "apps/callers", "persistence/record", "transport/audit"}},
 	{name: "console", packages: []string{"apps/console(/.*)?"},
 		allowed: []string{clients, connectors, "persistence/record", "apps/console/.*", "apps/security",
-			"apps/callers", "docs", "transport/audit", "actors/broker/access"}},
+			"apps/callers", "apps/recordfile", "docs", "transport/audit", "actors/broker/access"}},
 	{name: "backups", packages: []string{"apps/backups"},
 		allowed: []string{clients, storedValues, "persistence/(objstore|remote)", messages, "actors/jetstream/config",
 			"actors/share/delivery", "transport/kafka/(cut|restoring|mirroring)"}},

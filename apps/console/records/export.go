@@ -13,10 +13,14 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/troupe-broker/troupe/apps/console/records/decode"
 	"github.com/troupe-broker/troupe/apps/console/records/read"
 	"github.com/troupe-broker/troupe/apps/console/web"
+	"github.com/troupe-broker/troupe/apps/recordfile"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
 // Limits of an export. The template of the footer states them.
@@ -49,6 +53,10 @@ type exporter struct {
 	table *csv.Writer
 
 	records, bytes, tooLarge int64
+
+	hashes recordfile.Fingerprints
+	// cluster is the cluster's ID, once a record has needed it.
+	cluster string
 }
 
 func (s *section) export(w http.ResponseWriter, r *web.Request) error {
@@ -143,6 +151,7 @@ func (e *exporter) add(r *read.Record) (more bool, err error) {
 	e.records++
 	parts, headers, note := [2]exported{{format: "omitted"}, {format: "omitted"}}, []byte("null"), string(r.State)
 	fields := make([]string, len(e.columns))
+	var further []byte
 	if r.Size() <= exportRecordBytesMax {
 		key, value := e.decoder.Decode(r, decode.Key), e.decoder.Decode(r, decode.Value)
 		parts = [2]exported{newExported(key), newExported(value)}
@@ -150,6 +159,11 @@ func (e *exporter) add(r *read.Record) (more bool, err error) {
 			fields[i] = string(newExported(cell).data)
 		}
 		headers = headersJSON(r)
+		if e.table == nil {
+			if further, err = e.importFields(r, [2]decode.Decoded{key, value}, parts); err != nil {
+				return false, err
+			}
+		}
 	} else {
 		e.tooLarge++
 	}
@@ -160,13 +174,50 @@ func (e *exporter) add(r *read.Record) (more bool, err error) {
 			fields...)...)
 		return e.piece.Len() < exportPieceBytes, nil
 	}
-	fmt.Fprintf(&e.piece, `{"partition":%d,"offset":%d,"time":%q,"key":%s,"key_format":%q,"value":%s,"value_format":%q,"headers":%s`,
-		r.Partition, r.Offset, at, parts[0].json(), parts[0].format, parts[1].json(), parts[1].format, headers)
+	fmt.Fprintf(&e.piece, `{"partition":%d,"offset":%d,"topic":%q%s`, r.Partition, r.Offset, e.Topic.Topic, further)
+	fmt.Fprintf(&e.piece, `,"time":%q,"key":%s,"key_format":%q,"value":%s,"value_format":%q,"headers":%s`,
+		at, parts[0].json(), parts[0].format, parts[1].json(), parts[1].format, headers)
 	if note != "" {
 		fmt.Fprintf(&e.piece, `,"note":%q`, note)
 	}
 	e.piece.WriteString("}\n")
 	return e.piece.Len() < exportPieceBytes, nil
+}
+
+// importFields returns the further fields with which "troupe produce --json" restores a record.
+func (e *exporter) importFields(r *read.Record, decoded [2]decode.Decoded, shown [2]exported) (out []byte, err error) {
+	if r.IsMasked {
+		return []byte(`,"masked":true`), nil
+	}
+	plain := &kgo.Record{Key: r.Key, Value: r.Value}
+	for h := range r.EachHeader {
+		plain.Headers = append(plain.Headers, kgo.RecordHeader{Key: string(h.Key), Value: h.Value})
+	}
+	for _, part := range []decode.Part{decode.Key, decode.Value} {
+		switch d, name := decoded[part], part.String(); {
+		case d.Format == decode.JSON:
+			out = recordfile.AppendSpacing(out, name, d.Data, shown[part].json())
+		case d.Format == decode.Schema:
+			stored := rest.Part{IsKey: part == decode.Key, Data: part.Of(r), Headers: plain.Headers}
+			id, _ := stored.SchemaID() // it was decoded
+			payload := rest.Payload{ID: id, Schema: d.Schema.Parsed}
+			out = recordfile.AppendSchema(out, name, recordfile.Decoded{ID: id, SchemaHash: e.hashes.Of(payload.Schema),
+				Remainder: recordfile.RemainderOf(payload, stored, shown[part].json(), false)})
+		case d.IsJSON():
+			out = recordfile.AppendStored(out, name, part.Of(r), shown[part].json())
+		}
+	}
+	if !recordfile.NeedsCluster(plain, decoded[0].Format == decode.Schema, decoded[1].Format == decode.Schema) {
+		return out, nil
+	}
+	if e.cluster == "" {
+		cluster, err := e.r.Kadm().BrokerMetadata(e.r.Context())
+		if err != nil {
+			return nil, err
+		}
+		e.cluster = cluster.Cluster
+	}
+	return fmt.Appendf(out, `,"cluster":%q`, e.cluster), nil
 }
 
 func (e *exporter) writeRow(cells ...string) {
@@ -219,6 +270,9 @@ func headersJSON(r *read.Record) []byte {
 			out = append(out, ',')
 		}
 		out = decode.AppendString(append(out, `{"name":`...), h.Key)
+		if !utf8.Valid(h.Key) {
+			out = append(base64.StdEncoding.AppendEncode(append(out, `,"name_base64":"`...), h.Key), '"')
+		}
 		switch {
 		case h.Value == nil:
 			out = append(out, `,"value":null`...)

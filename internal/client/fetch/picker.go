@@ -36,9 +36,31 @@ type Picker struct {
 const (
 	batchLengthAt  = 8
 	batchLengthEnd = 12
+	batchMagicAt   = 16
+	batchDeltaAt   = 23
 	batchCountAt   = 57
 	batchHeaderEnd = 61
 )
+
+// HasGap reports whether the batches of a response lack a record for an offset. They were fetched
+// from next on. Batches of old formats do not show that, and count as gaps.
+func HasGap(batches []byte, next int64) bool {
+	for b := batches; len(b) > batchMagicAt; {
+		size := batchLengthEnd + int64(binary.BigEndian.Uint32(b[batchLengthAt:]))
+		if b[batchMagicAt] < 2 || size < batchHeaderEnd {
+			return true
+		}
+		if size > int64(len(b)) { // a response can end within a batch
+			break
+		}
+		first, count := int64(binary.BigEndian.Uint64(b)), binary.BigEndian.Uint32(b[batchCountAt:])
+		if first > next || count != binary.BigEndian.Uint32(b[batchDeltaAt:])+1 {
+			return true
+		}
+		next, b = first+int64(count), b[size:]
+	}
+	return false
+}
 
 // At returns a record; nil if its partition does not have it.
 func (p *Picker) At(ctx context.Context, topic string, partition int32, offset int64) (*kgo.Record, error) {

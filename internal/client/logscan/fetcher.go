@@ -23,3 +23,7 @@ func (f *Fetcher) Fetch(ctx context.Context, span Span) ([]*kgo.Record, int64, e
 	}
 	return records, min(next, span.End), err
 }
+
+// HasSeenGap reports whether compaction may have removed records from the last fetch. Markers and
+// aborted records are no gaps, although Fetch leaves them out.
+func (f *Fetcher) HasSeenGap() bool { return f.reader.hasSeenGap }

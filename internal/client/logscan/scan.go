@@ -92,6 +92,8 @@ type reader struct {
 	topicID [16]byte
 	// leaders is nil after an error.
 	leaders map[int32]int32
+	// hasSeenGap is false if the last fetch has shown that the log has a record for each offset.
+	hasSeenGap bool
 }
 
 // advance fetches until it gets beyond offset, possibly without records.
@@ -122,6 +124,7 @@ func isLasting(err error) bool {
 
 // fetchOnce returns records and the next offset to fetch. A lack of progress is an error.
 func (r *reader) fetchOnce(ctx context.Context, partition int32, offset int64) ([]*kgo.Record, int64, error) {
+	r.hasSeenGap = true
 	leader, err := r.findLeader(ctx, partition)
 	if err != nil {
 		return nil, 0, err
@@ -148,6 +151,7 @@ func (r *reader) fetchOnce(ctx context.Context, partition int32, offset int64) (
 	case err != nil:
 		return nil, 0, err
 	}
+	r.hasSeenGap = fetch.HasGap(part.RecordBatches, offset)
 	decompressor, _ := r.kafka.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
 	decoded, next := kgo.ProcessFetchPartition(options, part, decompressor, nil)
 	switch count := len(decoded.Records); {

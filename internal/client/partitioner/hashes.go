@@ -1,6 +1,7 @@
 package partitioner
 
 import (
+	"cmp"
 	"hash/crc32"
 	"hash/fnv"
 
@@ -26,4 +27,26 @@ func FNV1a(key []byte, partitions int32) int32 {
 	h.Write(key)
 	partition := int32(h.Sum32()) % partitions
 	return max(partition, -partition)
+}
+
+// Names lists the keys of ByName for people.
+const Names = "murmur2 (Java, franz-go), crc32 (librdkafka) or fnv1a (Sarama)"
+
+// ByName has the partitioners of common producers.
+var ByName = map[string]func(key []byte, partitions int32) int32{"murmur2": Murmur2, "crc32": CRC32, "fnv1a": FNV1a}
+
+// Named returns franz-go's default partitioner, which obeys Choose and hashes keys with the entry
+// of ByName for *name. That can change until the first record, and is murmur2 if it is empty.
+func Named(name *string) kgo.Partitioner {
+	return Over(kgo.UniformBytesPartitioner(64<<10, true, true, func(key []byte, partitions int) int {
+		return int(ByName[cmp.Or(*name, "murmur2")](key, int32(partitions)))
+	}))
+}
+
+// Spreads reports whether a partitioner puts records with this key into any partition.
+func Spreads(name string, key []byte) bool { return key == nil || (name == "crc32" && len(key) == 0) }
+
+// Explains reports whether a partitioner can have chosen a record's partition among so many.
+func Explains(name string, r *kgo.Record, partitions int32) bool {
+	return Spreads(name, r.Key) || ByName[name](r.Key, partitions) == r.Partition
 }

@@ -42,6 +42,12 @@ func (p Part) Payload(of format.Type) (indexes []int, payload []byte, err error)
 	return indexes, rest, err
 }
 
+// LikelySchemaID is SchemaID for bytes that may have none. No registry gives out an ID below 1.
+func (p Part) LikelySchemaID() (id wire.SchemaID, ok bool) {
+	id, _, _, ok = p.cut()
+	return id, ok && p.Data != nil && (id.IsGUID || id.ID > 0)
+}
+
 func (p Part) cut() (id wire.SchemaID, rest []byte, inHeader, ok bool) {
 	start := link.Place{IsKey: p.IsKey, Headers: p.Headers}.SchemaHeader()
 	inHeader = len(start) > 0

@@ -33,9 +33,9 @@ type Registered struct {
 	ID, Language string
 	// Subject has the schema; it is the topic's own if that does. It is empty if none is known.
 	Subject string
+	Parsed  *rest.Schema
 
-	schema *rest.Schema
-	err    error
+	err error
 }
 
 type lookup struct {
@@ -98,7 +98,7 @@ func (s *schemas) appendJSON(out []byte, r *read.Record, part Part, isGuess bool
 	case len(p.Data) > BytesMax:
 		return out, errTooLarge
 	}
-	decoded, err := found.schema.Decode(out, p)
+	decoded, err := found.Parsed.Decode(out, p)
 	if err != nil {
 		return out, err
 	}
@@ -137,13 +137,14 @@ func (s *schemas) load(l lookup) *Registered {
 	found := &Registered{ID: rest.Name(l.id)}
 	client, err := s.registry()
 	if err == nil {
-		found.schema, err = client.ByID(ctx, l.id, s.subject(l.part))
+		found.Parsed, err = client.ByID(ctx, l.id, s.subject(l.part))
 	}
 	if err != nil {
 		found.err = fmt.Errorf("it begins like a record of schema %s: %w", found.ID, err)
 		return found
 	}
-	found.Language = map[format.Type]string{format.Avro: "Avro", format.Protobuf: "Protobuf", format.JSON: "JSON Schema"}[found.schema.Type()]
+	languages := map[format.Type]string{format.Avro: "Avro", format.Protobuf: "Protobuf", format.JSON: "JSON Schema"}
+	found.Language = languages[found.Parsed.Type()]
 	if l.id.IsGUID {
 		return found
 	}

@@ -1,4 +1,4 @@
-package main
+package recordfile
 
 import (
 	"errors"
@@ -43,7 +43,7 @@ func TestUTF16IsRefusedByName(t *testing.T) {
 				continue // it looks like other bytes
 			}
 			for _, encoded := range []string{little, big} {
-				if _, err := allLines(encoded); !errors.Is(err, errUTF16) {
+				if _, err := allLines(encoded); !errors.Is(err, ErrUTF16) {
 					t.Errorf("%q: %v; want an error that names UTF-16", encoded, err)
 				}
 			}
@@ -52,8 +52,8 @@ func TestUTF16IsRefusedByName(t *testing.T) {
 }
 
 func allLines(saved string) (all []string, err error) {
-	for lines := newTextReader(strings.NewReader(saved)); ; {
-		line, err := lines.next()
+	for lines := NewLineReader(strings.NewReader(saved)); ; {
+		line, err := lines.Next()
 		if errors.Is(err, io.EOF) {
 			return all, nil
 		}

@@ -1,4 +1,4 @@
-package main
+package recordfile
 
 import (
 	"bufio"
@@ -7,33 +7,35 @@ import (
 	"io"
 )
 
-// textReader reads the lines of a text file: \n or \r\n ends a line, and a byte order mark is not
+// LineReader reads the lines of a text file: \n or \r\n ends a line, and a byte order mark is not
 // part of the text.
-type textReader struct {
+type LineReader struct {
 	reader *bufio.Reader
-	line   int // number of the last line, from 1
+	Line   int // number of the last line, from 1
 }
 
-func newTextReader(in io.Reader) *textReader {
-	return &textReader{reader: bufio.NewReaderSize(in, 1<<16)}
+// NewLineReader returns a reader at the first line.
+func NewLineReader(in io.Reader) *LineReader {
+	return &LineReader{reader: bufio.NewReaderSize(in, 1<<16)}
 }
 
 var (
 	utf8Mark  = []byte{0xef, 0xbb, 0xbf}
 	utf16Mark = [][]byte{{0xff, 0xfe}, {0xfe, 0xff}}
 
-	errUTF16 = errors.New("this is UTF-16 text: save it as UTF-8 (iconv -f UTF-16 -t UTF-8), or send the file unchanged with --whole")
+	// ErrUTF16 is the error for a text that is not in UTF-8.
+	ErrUTF16 = errors.New("this is UTF-16 text: save it as UTF-8 (iconv -f UTF-16 -t UTF-8), or send the file unchanged with --whole")
 )
 
-// next returns a line without its end, and io.EOF after the last one.
-func (t *textReader) next() ([]byte, error) {
+// Next returns a line without its end, and io.EOF after the last one.
+func (t *LineReader) Next() ([]byte, error) {
 	line, err := t.reader.ReadBytes('\n')
 	if len(line) == 0 || err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
-	if t.line++; t.line == 1 {
-		if isUTF16(line) {
-			return nil, errUTF16
+	if t.Line++; t.Line == 1 {
+		if IsUTF16(line) {
+			return nil, ErrUTF16
 		}
 		line = bytes.TrimPrefix(line, utf8Mark)
 	}
@@ -43,9 +45,9 @@ func (t *textReader) next() ([]byte, error) {
 	return line, nil
 }
 
-// isUTF16 reports whether a first line begins with UTF-16's byte order mark, or has a zero in every
+// IsUTF16 reports whether a first line begins with UTF-16's byte order mark, or has a zero in every
 // other byte.
-func isUTF16(line []byte) bool {
+func IsUTF16(line []byte) bool {
 	for _, mark := range utf16Mark {
 		if bytes.HasPrefix(line, mark) {
 			return true
