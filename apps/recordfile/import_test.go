@@ -95,12 +95,12 @@ func TestImportPlacesKeysLikeTheirProducers(t *testing.T) {
 	custom := func(key []byte, partitions int32) int32 { return int32(key[len(key)-1]) % partitions }
 	for name, c := range map[string]struct{ file, want string }{
 		"repair":             {export("t", partitioner.CRC32, 6, 20), "crc32"},
-		"small repair":       {export("t", partitioner.CRC32, 6, 2), "crc32"},
+		"small repair":       {export("t", partitioner.CRC32, 6, 3), "crc32"},
 		"Sarama":             {export("other", partitioner.FNV1a, 6, 20), "fnv1a"},
 		"fewer partitions":   {export("other", partitioner.CRC32, 3, 40), "crc32"},
 		"Java":               {export("t", partitioner.Murmur2, 12, 40), "murmur2"},
 		"one partition":      {export("t", partitioner.CRC32, 1, 40), "murmur2"},
-		"too few keys":       {export("other", partitioner.CRC32, 6, 2), "murmur2"},
+		"too few keys":       {export("other", partitioner.CRC32, 6, 3), "murmur2"},
 		"unknown":            {export("other", custom, 6, 40), "--keep-partitions keeps it there"},
 		"unknown and unsafe": {export("t", custom, 6, 40), "refused after 0"},
 	} {

@@ -33,11 +33,14 @@ func (p *produceFlags) checkJSONFlags(c *cobra.Command) error {
 
 // importJSON sends the records of the input for --json.
 func (s *recordSender) importJSON(ctx context.Context, in io.Reader, files []string) error {
-	p, im, a := s.produce, &s.produce.importer, kadm.NewClient(s.client)
-	cluster, err := a.Metadata(ctx, s.topic)
-	if err == nil && im.KeepPartitions {
-		_, err = existingTopics(ctx, a, s.topic)
-	}
+	p, im := s.produce, &s.produce.importer
+	var cluster kadm.Metadata
+	err := p.withAdmin(ctx, func(a *kadm.Client) (err error) { // the producer would create the topic
+		if cluster, err = a.Metadata(ctx, s.topic); err == nil && im.KeepPartitions {
+			_, err = existingTopics(ctx, a, s.topic)
+		}
+		return err
+	})
 	if err != nil {
 		return err
 	}
