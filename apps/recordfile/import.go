@@ -197,8 +197,10 @@ type fileReader struct {
 func (r *fileReader) next(ctx context.Context) (e entry) {
 	for {
 		if r.objects == nil && len(r.files) > 0 {
-			r.name, r.files = r.files[0], r.files[1:]
-			if r.file, e.err = os.Open(r.name); e.err != nil {
+			r.name = r.files[0]
+			r.files = r.files[1:]
+			r.file, e.err = os.Open(r.name)
+			if e.err != nil {
 				return entry{from: Origin{File: r.name}, err: e.err}
 			}
 			r.in = r.file

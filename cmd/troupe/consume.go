@@ -149,7 +149,8 @@ func (s *consumeFlags) run(c *cobra.Command, topic string) error {
 	}
 	format = format.forOutput(c.OutOrStdout())
 	r := &recordPrinter{remaining: s.count, limited: s.count > 0, out: bufio.NewWriterSize(c.OutOrStdout(), 1<<16), format: format}
-	if r.search, err = s.newSearch(ctx, c, topic); err != nil {
+	r.search, err = s.newSearch(ctx, c, topic)
+	if err != nil {
 		return err
 	}
 	s.wait.out = c.ErrOrStderr()

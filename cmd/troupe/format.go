@@ -48,7 +48,8 @@ func (f jsonFormat) write(w io.Writer, r *kgo.Record, key, value recordfile.Deco
 	j := recordfile.RecordOf(r, key, value)
 	j.DeliveryCount = deliveryCount(r)
 	if recordfile.NeedsCluster(r, key.JSON != nil, value.JSON != nil) {
-		if j.Cluster, err = f(); err != nil {
+		j.Cluster, err = f()
+		if err != nil {
 			return err
 		}
 	}
@@ -68,12 +69,14 @@ func (f format) decoding(ctx context.Context, d *recordfile.Decoder, name string
 		var key, value recordfile.Decoded
 		shown := *r
 		if name == "json" || strings.Contains(name, "%k") {
-			if key = d.Key(ctx, r); key.JSON != nil {
+			key = d.Key(ctx, r)
+			if key.JSON != nil {
 				shown.Key = key.JSON
 			}
 		}
 		if name == "json" || name == "value" || strings.Contains(name, "%v") {
-			if value = d.Value(ctx, r); value.JSON != nil {
+			value = d.Value(ctx, r)
+			if value.JSON != nil {
 				shown.Value = value.JSON
 			}
 		}

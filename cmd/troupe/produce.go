@@ -134,7 +134,8 @@ func (p *produceFlags) run(c *cobra.Command, name string, files []string) error 
 		printEscaped(p.wait.out, "troupe: warning: %d of %d lines lack the --key-separator %s, so their records have no key\n",
 			s.keyless, s.sent, p.separator)
 	}
-	if err = s.result(err); err == nil && p.dryRun {
+	err = s.result(err)
+	if err == nil && p.dryRun {
 		count := text.Plural(max(s.sent-p.skip, 0), "record")
 		printEscaped(c.OutOrStdout(), "%s would be written to %s\n", count, topic)
 	}

@@ -36,7 +36,8 @@ func (s *recordSender) importJSON(ctx context.Context, in io.Reader, files []str
 	p, im := s.produce, &s.produce.importer
 	var cluster kadm.Metadata
 	err := p.withAdmin(ctx, func(a *kadm.Client) (err error) { // the producer would create the topic
-		if cluster, err = a.Metadata(ctx, s.topic); err == nil && im.KeepPartitions {
+		cluster, err = a.Metadata(ctx, s.topic)
+		if err == nil && im.KeepPartitions {
 			_, err = existingTopics(ctx, a, s.topic)
 		}
 		return err

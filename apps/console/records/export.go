@@ -160,7 +160,8 @@ func (e *exporter) add(r *read.Record) (more bool, err error) {
 		}
 		headers = headersJSON(r)
 		if e.table == nil {
-			if further, err = e.importFields(r, [2]decode.Decoded{key, value}, parts); err != nil {
+			further, err = e.importFields(r, [2]decode.Decoded{key, value}, parts)
+			if err != nil {
 				return false, err
 			}
 		}
