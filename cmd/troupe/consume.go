@@ -195,12 +195,6 @@ func (s *consumeFlags) decoder(topic string, problems io.Writer) (*recordfile.De
 
 // begin reads as a member of a group, or from partitions.
 func (s *consumeFlags) begin(ctx context.Context, topic string, r *recordPrinter) (err error) {
-	if name := s.group + s.queue; name != "" && !s.newGroup {
-		err := s.withAdmin(ctx, func(a *kadm.Client) error { return refuseMisspeltGroup(ctx, a, name) })
-		if err != nil {
-			return err
-		}
-	}
 	if s.queue != "" {
 		return s.runQueue(ctx, topic, r)
 	}

@@ -83,8 +83,11 @@ func leave(client *kgo.Client) error {
 	return client.LeaveGroupContext(ctx)
 }
 
-// checkTopic checks that the topic exists, and finds out where it ends now.
+// checkTopic checks the names of group and topic, and finds out where the topic ends now.
 func (s *consumeFlags) checkTopic(ctx context.Context, a *kadm.Client, topic string, m *groupConsumer) error {
+	if err := refuseMisspeltGroup(ctx, a, s.group); err != nil && !s.newGroup {
+		return err
+	}
 	topics, err := existingTopics(ctx, a, topic)
 	if err != nil {
 		return err

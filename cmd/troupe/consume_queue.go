@@ -95,6 +95,9 @@ func (s *consumeFlags) runQueue(ctx context.Context, topic string, r *recordPrin
 		return err
 	}
 	defer client.Close()
+	if err := refuseMisspeltGroup(ctx, kadm.NewClient(client), s.queue); err != nil && !s.newGroup {
+		return err
+	}
 	topics, err := existingTopics(ctx, kadm.NewClient(client), topic)
 	if err != nil {
 		return err
