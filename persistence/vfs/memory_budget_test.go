@@ -16,7 +16,8 @@ type limitedDisk struct {
 func newLimitedDisk(burst time.Duration) *limitedDisk {
 	d := &limitedDisk{}
 	d.MemoryFS = Memory(MemoryOptions{Now: func() time.Time { return time.Unix(1000, 0) },
-		Budget: Budget{Operations: 1000, Bytes: 10 << 20, Burst: burst, Wait: func(by time.Duration) { d.waited = max(d.waited, by) }}})
+		Budget: Budget{Operations: 1000, Bytes: 10 << 20, Burst: burst,
+			Wait: func(by time.Duration) { d.waited = max(d.waited, by) }}})
 	return d
 }
 
