@@ -2,8 +2,10 @@ package disk
 
 import (
 	"errors"
+	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/disk/plan"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/journal"
@@ -19,9 +21,14 @@ type checkpoint struct {
 	running   bool
 	// urgent leaves out the pauses: the node shuts down, or the ring is nearly full.
 	urgent bool
-	// groupFiles is how many files it syncs at once.
-	groupFiles int
-	// waitsForRound is set while direct rounds sync the files that are left in the queue.
+	// haste multiplies the size of a group while the checkpoint is behind.
+	haste int
+	// partitions is the length of the queue at the beginning, and journalUsed the journal's size then.
+	partitions  int
+	journalUsed int64
+	// awaitsSlice is set while the next write of toWrite waits for the scheduler.
+	awaitsSlice bool
+	// waitsForRound is set while other jobs use the files that are left in the queue.
 	waitsForRound bool
 	// writingMarkers is set while the sync markers of a shutdown are written.
 	writingMarkers bool
@@ -36,6 +43,10 @@ type checkpoint struct {
 	// queue are the partitions that are still to be synced, flushing those that are being synced.
 	queue    []*partitionState
 	flushing []*partitionState
+	// toWrite is the rest of flushing whose bytes are not written yet.
+	toWrite []*partitionState
+	// groupBegan is when flushing was selected.
+	groupBegan time.Time
 	// files has the files that are being synced.
 	files fileSet
 	// recycleBefore is the first journal round that is still needed. Files before it are freed as
@@ -45,8 +56,8 @@ type checkpoint struct {
 
 // flushDone reports the syncs of one handful of files: nil, or one error per file.
 type flushDone struct {
-	errs  []error
-	began time.Time
+	errs []error
+	job  plan.JobID
 }
 
 // checkpointSaved reports that the checkpoint was written, and the first round that it needs.
@@ -64,10 +75,8 @@ const (
 	checkpointDirectBytes = 64 << 20
 	checkpointPause       = time.Second
 	saveCost              = 2 * time.Millisecond
-	// syncTurn is about how long a checkpoint takes for one group of files and the pause after it,
-	// while the disk is busy. That hardly depends on the size of the group, since the file system
-	// commits its own journal once for all of them.
-	syncTurn = 250 * time.Millisecond
+	// flushPauseMax limits the pause between two groups of files.
+	flushPauseMax = 250 * time.Millisecond
 
 	// shutdownFlushTimeout limits how long a clean shutdown syncs files. The rest stays in the
 	// journal and is replayed at the next start.
@@ -110,7 +119,6 @@ func (d *Disk) beginCheckpoint(c stage.Context) {
 	if cp.running || d.journal == nil || d.closed {
 		return
 	}
-	interval := c.Now().Sub(cp.began)
 	cp.began = c.Now()
 	cp.running = true
 	cp.changed = false
@@ -121,17 +129,27 @@ func (d *Disk) beginCheckpoint(c stage.Context) {
 			cp.queue = append(cp.queue, p)
 		}
 	}
-	cp.groupFiles = d.groupFiles(len(cp.queue), interval)
+	cp.partitions = len(cp.queue)
+	cp.journalUsed = d.journalUsed
+	d.paceCheckpoint()
 	d.flushNext(c)
 }
 
-// groupFiles returns how many files a checkpoint syncs at once. Commits wait less for small groups.
-// But with a thousand partitions, a checkpoint would not end before the ring is full. So the groups
-// are as large as it takes to end in half of the time since the last checkpoint.
-func (d *Disk) groupFiles(files int, interval time.Duration) int {
-	turns := max(1, int(interval/2/syncTurn))
-	return min(max(d.opts.Parallel, files/turns), d.parallelMax())
+// paceCheckpoint spreads a checkpoint over the time until three quarters of the ring are in use.
+// Commits wait less for small groups of files, but a full ring has them all synced directly.
+func (d *Disk) paceCheckpoint() {
+	cp := &d.checkpoint
+	done, due := 1.0, 1.0
+	if len(cp.queue) > 0 {
+		done = 1 - float64(len(cp.queue))/float64(cp.partitions)
+	}
+	if room := d.journal.Size()*3/4 - cp.journalUsed; room > 0 && !cp.urgent {
+		due = float64(d.journalUsed-cp.journalUsed) / float64(room)
+	}
+	cp.haste = d.scheduler.Hurry(done, due)
 }
+
+func (d *Disk) groupFiles() int { return min(d.checkpoint.haste*d.opts.Parallel, d.parallelMax()) }
 
 // flushNext syncs the next handful of files, or saves the checkpoint when there are none left.
 func (d *Disk) flushNext(c stage.Context) {
@@ -139,16 +157,11 @@ func (d *Disk) flushNext(c stage.Context) {
 	if !cp.deadline.IsZero() && c.Now().After(cp.deadline) {
 		cp.queue = nil
 	}
-	if cp.urgent {
-		cp.groupFiles = d.parallelMax()
-	}
 	d.selectFlush()
 	switch {
 	case len(cp.flushing) > 0:
-		files, parallel, began := cp.files.list, cp.groupFiles, c.Now()
-		c.Offload(d.expectedTime(len(files), 0, 0), func() any {
-			return &flushDone{errs: journal.SyncAll(files, parallel), began: began}
-		})
+		cp.groupBegan = c.Now()
+		d.continueFlush(c)
 	case len(cp.queue) > 0:
 		cp.waitsForRound = true
 	default:
@@ -156,15 +169,60 @@ func (d *Disk) flushNext(c stage.Context) {
 	}
 }
 
-// selectFlush takes partitions from the queue. It leaves those that a direct round syncs.
+// continueFlush has the next slice of the group written, or syncs the group.
+func (d *Disk) continueFlush(c stage.Context) {
+	cp := &d.checkpoint
+	if len(cp.toWrite) > 0 {
+		cp.awaitsSlice = true
+		d.startWrites(c)
+		return
+	}
+	cp.files = fileSet{}
+	for _, p := range cp.flushing {
+		if p.flush.err == nil {
+			cp.files.add(p.flush.files)
+		}
+	}
+	files, parallel := cp.files.list, d.groupFiles()
+	job := d.scheduler.Begin(c.Now(), plan.Urgent, plan.Load{})
+	c.Offload(d.expectedTime(len(files), 0, 0), func() any {
+		return &flushDone{errs: journal.SyncAll(files, parallel), job: job}
+	})
+}
+
+// writeFlush writes the next slice of the group.
+func (d *Disk) writeFlush(c stage.Context) {
+	cp, w := &d.checkpoint, d.newWrite(c, plan.Background)
+	cp.awaitsSlice = false
+	for len(cp.toWrite) > 0 && w.add(cp.toWrite[0], cp.toWrite[0].flush.files, cp.toWrite[0].unwritten) {
+		cp.toWrite = cp.toWrite[1:]
+	}
+	d.startWrite(c, w, &flushWritten{w})
+}
+
+func (d *Disk) flushWritten(c stage.Context, w *write) {
+	d.endWrite(c, w)
+	cp := &d.checkpoint
+	for i, p := range w.partitions {
+		if w.isLast(i) {
+			copy(p.flush.files, w.logs[i].Files)
+			p.flush.err = w.logs[i].Err
+		} else {
+			cp.toWrite = slices.Insert(cp.toWrite, 0, p)
+		}
+	}
+	d.continueFlush(c)
+	d.startRounds(c)
+}
+
+// selectFlush takes partitions from the queue. It leaves those whose files another job uses.
 // A partition that was synced directly meanwhile needs nothing of the journal and is done.
 // Otherwise no checkpoint would end while every round syncs all files.
 func (d *Disk) selectFlush() {
 	cp := &d.checkpoint
 	cp.flushing = cp.flushing[:0]
-	cp.files = fileSet{}
 	var busy []*partitionState
-	for len(cp.queue) > 0 && len(cp.files.list) < cp.groupFiles {
+	for files := 0; len(cp.queue) > 0 && files < d.groupFiles(); {
 		p := cp.queue[0]
 		cp.queue = cp.queue[1:]
 		switch {
@@ -172,8 +230,11 @@ func (d *Disk) selectFlush() {
 			if p.firstNeeded() > 0 {
 				busy = append(busy, p)
 			}
+		case p.flush.files != nil:
+			busy = append(busy, p)
 		case p.needsFlush():
 			d.addFlush(p)
+			files += len(p.flush.files)
 		}
 	}
 	cp.queue = append(cp.queue, busy...)
@@ -188,21 +249,27 @@ func (d *Disk) addFlush(p *partitionState) {
 		p.flush.since = p.marker.lastRound
 	}
 	cp.flushing = append(cp.flushing, p)
-	cp.files.add(p.flush.files)
+	if p.unwritten > 0 && !d.cannotWriteBack {
+		cp.toWrite = append(cp.toWrite, p)
+	} else {
+		p.unwritten = 0
+	}
 }
 
-// flushDone records the synced files. The next handful follows after a pause as long as these syncs
+// flushDone records the synced files. The next handful follows after a pause as long as this one
 // took, so that commits get their share of the disk. The pause has a limit, because a jump of the
 // clock looks like a long sync, and the journal grows beyond its ring meanwhile.
 func (d *Disk) flushDone(c stage.Context, m *flushDone) {
 	cp := &d.checkpoint
+	d.scheduler.End(c.Now(), m.job)
+	d.paceCheckpoint()
 	for _, p := range cp.flushing {
 		d.finishFlush(c, p, m.errs)
 		d.direct.offer(p)
 	}
 	cp.flushing = cp.flushing[:0]
 	d.recoverWaiting(c)
-	if pause := min(c.Now().Sub(m.began), syncTurn); len(cp.queue) > 0 && !cp.urgent {
+	if pause := min(c.Now().Sub(cp.groupBegan), flushPauseMax); len(cp.queue) > 0 && cp.haste == 1 {
 		c.After(pause, &flushNext{})
 	} else {
 		d.flushNext(c)
@@ -212,21 +279,15 @@ func (d *Disk) flushDone(c stage.Context, m *flushDone) {
 
 // finishFlush records the result of one partition's syncs.
 func (d *Disk) finishFlush(c stage.Context, p *partitionState, errs []error) {
-	files, invalid := p.flush.files, p.flush.invalid
-	p.flush.files = nil
-	p.flush.invalid = false
-	if invalid {
+	err := p.flush.err
+	if err == nil {
+		err = d.checkpoint.files.joinErrors(p.flush.files, errs)
+	}
+	if !p.releaseFiles() {
 		return
 	}
-	if err := d.checkpoint.files.joinErrors(files, errs); err != nil {
-		if p.step == inJournalRound {
-			// The journal's write may still read the partition's batches. SyncFailed gives their
-			// memory back, so it is sent when the round is over.
-			p.err = errors.Join(p.err, err)
-			p.files = syncFailed
-			return
-		}
-		d.failPartition(c, p, err)
+	if err != nil {
+		d.failFiles(c, p, err)
 		return
 	}
 	if p.endFlush(); p.since == 0 {
@@ -286,6 +347,7 @@ func (d *Disk) checkpointSaved(c stage.Context, m *checkpointSaved) {
 	cp := &d.checkpoint
 	cp.running = false
 	cp.urgent = false
+	d.paceCheckpoint()
 	if cp.writingMarkers {
 		cp.writingMarkers = false
 		d.round.running = false

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/disk/plan"
@@ -17,8 +18,9 @@ type step uint8
 const (
 	// outsideRounds is also the step of commits that wait for a journal round or for a flush.
 	outsideRounds step = iota
-	// awaitsSync is in the queue of its topic.
+	// awaitsSync is in a queue of its topic.
 	awaitsSync
+	// inDirectRound lasts from the first write to the end of the sync.
 	inDirectRound
 	// awaitsJournal has synced files, but still needs journal entries.
 	awaitsJournal
@@ -38,8 +40,9 @@ func (d *Disk) commit(c stage.Context, m *message.Commit) {
 	if rejectIfFailed(c, p, m) {
 		return
 	}
-	p.addCommit(m)
+	p.addCommit(m, now)
 	if m.Batch != nil {
+		d.scheduler.Arrived(now, m.Partition.Topic, int64(len(m.Batch)))
 		d.pace.Arrived(now, m.LogEnd-m.BaseOffset, !d.idle())
 		p.mustSync = p.bulk.Observe(now, p.laterBytes, d.opts.BulkBytes) || p.mustSync
 	}
@@ -71,7 +74,7 @@ func rejectIfFailed(c stage.Context, p *partitionState, m *message.Commit) bool 
 
 // idle reports whether no round runs or is due. Commits may still wait for a checkpoint's flush.
 func (d *Disk) idle() bool {
-	return !d.round.running && len(d.pending)+len(d.synced)+len(d.direct.queues) == 0
+	return !d.round.running && len(d.pending)+len(d.synced)+d.direct.partitions == 0 && !d.writeback.holdsUpCommits()
 }
 
 func (d *Disk) canStartRound() bool { return d.direct.canStart() || d.canStartJournalRound() }
@@ -85,6 +88,7 @@ func (d *Disk) startRounds(c stage.Context) {
 	if len(d.rereads) > 0 && !d.round.running {
 		d.startReread(c)
 	}
+	d.startWrites(c)
 	if !d.canStartRound() || d.mustPause(c) {
 		return
 	}
@@ -93,6 +97,7 @@ func (d *Disk) startRounds(c stage.Context) {
 		hasBegun = true
 		d.startDirectRound(c)
 	}
+	d.startWrites(c)
 	if hasBegun {
 		d.pace.Began(c.Now())
 		d.publishLater(c)
@@ -128,6 +133,9 @@ func (d *Disk) continueAfterRound(c stage.Context) {
 func (d *Disk) finishPartition(c stage.Context, p *partitionState) {
 	d.endReplay(c, p.checkpoint.Partition)
 	d.stats.addCommits(p.commits[:p.taken], p.began, c.Now())
+	load := plan.Load{Operations: len(p.roundFiles), Bytes: p.bytes}
+	d.scheduler.Answered(p.checkpoint.Partition.Topic, load, c.Now().Sub(p.waitingSince))
+	p.waitingSince = p.began
 	p.commits = slices.Delete(p.commits, 0, p.taken)
 	p.taken = 0
 	wasInJournal := p.step == inJournalRound
@@ -149,11 +157,23 @@ func (d *Disk) finishPartition(c stage.Context, p *partitionState) {
 			d.queueMarker(p)
 		}
 	} else {
-		d.queueWriteback(c, p)
+		d.queueWriteback(p)
 	}
 	d.checkpoint.changed = true
 	c.Send(p.replica, &message.Synced{Incarnation: p.incarnation, End: p.roundEnd, Commits: p.answers})
 	d.direct.offer(p)
+}
+
+// failFiles follows an error of a background job.
+func (d *Disk) failFiles(c stage.Context, p *partitionState, err error) {
+	if p.step != inJournalRound {
+		d.failPartition(c, p, err)
+		return
+	}
+	// The journal's write may still read the partition's batches. SyncFailed gives their memory back,
+	// so it is sent when the round is over.
+	p.err = errors.Join(p.err, err)
+	p.files = syncFailed
 }
 
 // failPartition sends SyncFailed. The partition takes no commits until its replica sends Recover.

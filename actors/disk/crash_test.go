@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/troupe-broker/troupe/actors/disk/plan"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
@@ -105,6 +106,8 @@ type world struct {
 	fake     *fakeStage
 	replicas []*replica
 	seed     uint64
+	// unit is the scheduler's. With a small one, appends are written in slices.
+	unit int64
 }
 
 var small = Options{FileBytes: 8 * 4096, Files: 3, GrowBytes: 4096, Reserve: 4096, RoundBytes: 2000, Parallel: 2}
@@ -112,7 +115,7 @@ var small = Options{FileBytes: 8 * 4096, Files: 3, GrowBytes: 4096, Reserve: 409
 // No crash loses an acknowledged state, whichever way it became durable and whatever failed before.
 func TestNothingAcknowledgedIsLost(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(t, rapid.Uint64().Draw(t, "seed"))
+		w := newWorldWithUnit(t, rapid.Uint64().Draw(t, "seed"), 1<<rapid.IntRange(8, 16).Draw(t, "unit"))
 		one := func(t *rapid.T) *replica { return rapid.SampledFrom(w.replicas).Draw(t, "replica") }
 		t.Repeat(map[string]func(*rapid.T){
 			"append":   func(t *rapid.T) { w.append(one(t), rapid.IntRange(0, 3000).Draw(t, "size"), true) },
@@ -128,7 +131,7 @@ func TestNothingAcknowledgedIsLost(t *testing.T) {
 			},
 			"answers": func(*rapid.T) { w.awaitAnswers() },
 			"bulk": func(t *rapid.T) {
-				w.fake.Instance.(*Disk).opts.BulkBytes = 1 << rapid.IntRange(10, 18).Draw(t, "bits")
+				w.fake.Instance.(*Disk).opts.BulkBytes = 1 << rapid.IntRange(6, 18).Draw(t, "bits")
 			},
 			"prefer":  func(t *rapid.T) { w.prefer(rapid.Bool().Draw(t, "journal")) },
 			"restart": func(t *rapid.T) { w.restart(one(t)) },
@@ -145,8 +148,10 @@ func TestNothingAcknowledgedIsLost(t *testing.T) {
 	})
 }
 
-func newWorld(t tester, seed uint64) *world {
-	w := &world{t: t, chance: rand.New(rand.NewPCG(seed, 0)), files: vfs.Memory(vfs.MemoryOptions{})}
+func newWorld(t tester, seed uint64) *world { return newWorldWithUnit(t, seed, 256<<10) }
+
+func newWorldWithUnit(t tester, seed uint64, unit int64) *world {
+	w := &world{t: t, unit: unit, chance: rand.New(rand.NewPCG(seed, 0)), files: vfs.Memory(vfs.MemoryOptions{})}
 	for i := range 3 {
 		id := message.PartitionID{Topic: message.TopicID{9, byte(i / 2)}, Index: int32(i)}
 		w.replicas = append(w.replicas, &replica{id: id, path: fmt.Sprintf("log%d", i), cut: -1})
@@ -158,6 +163,7 @@ func newWorld(t tester, seed uint64) *world {
 func (w *world) boot() {
 	w.seed++
 	w.fake = newFakeStage(w.files, w.seed, small)
+	w.fake.Instance.(*Disk).scheduler = plan.NewScheduler(w.unit)
 	for _, r := range w.replicas {
 		w.fake.deliver(message.PartitionAt(1, r.id), &message.Recover{Partition: r.id})
 	}
@@ -228,7 +234,7 @@ func (w *world) recovered(r *replica, m *message.Recovered) {
 	r.sent = nil
 	r.addState()
 	w.rewrite(r)
-	files := []logsync.Syncer{r.file, folder{w.files, "."}}
+	files := []logsync.Syncer{logFile{r.file}, folder{w.files, "."}}
 	if m.Entries != nil {
 		w.fake.deliver(message.PartitionAt(1, r.id), &message.Replayed{Partition: r.id, LogEnd: r.end(), Files: files})
 	}
@@ -340,7 +346,8 @@ func (w *world) append(r *replica, size int, journal bool) {
 	}
 	r.log = append(r.log[:r.end():r.end()], b)
 	r.addState()
-	m := &message.Commit{BaseOffset: r.end() - 1, LogEnd: r.end(), Files: []logsync.Syncer{r.file, folder{w.files, "."}}}
+	m := &message.Commit{BaseOffset: r.end() - 1, LogEnd: r.end(),
+		Files: []logsync.Syncer{logFile{r.file}, folder{w.files, "."}}}
 	if journal {
 		m.Batch = b
 	}
@@ -355,7 +362,7 @@ func (w *world) moveStart(r *replica) {
 	r.addState()
 	m := &message.Commit{BaseOffset: r.start, LogEnd: r.end(), MoveLogStart: true}
 	if r.dirty {
-		m.Files = []logsync.Syncer{r.file}
+		m.Files = []logsync.Syncer{logFile{r.file}}
 	}
 	w.commit(r, m)
 }
@@ -390,7 +397,7 @@ func (w *world) cut(r *replica) {
 		w.t.Fatal(err)
 	}
 	if w.chance.IntN(2) == 0 {
-		w.commit(r, &message.Commit{BaseOffset: r.end(), LogEnd: r.end(), Files: []logsync.Syncer{r.file}})
+		w.commit(r, &message.Commit{BaseOffset: r.end(), LogEnd: r.end(), Files: []logsync.Syncer{logFile{r.file}}})
 	}
 }
 

@@ -31,17 +31,20 @@ type directRounds struct {
 	ready []message.TopicID
 	// running has the oldest round first.
 	running []*directRound
+	// partitions is the number of partitions from their offer to the end of their sync.
+	partitions int
 }
 
 // directRound syncs the files of some partitions.
 type directRound struct {
+	// began is when the first write of a partition began.
 	began      time.Time
+	job        plan.JobID
 	topics     []message.TopicID
 	partitions []*partitionState
 	files      fileSet
-	bytes      int64
-	// unwritten is the number of bytes of earlier journal rounds that the syncs may have to write too.
-	unwritten int64
+	// load is what the syncs have to write.
+	load plan.Load
 }
 
 // directDone reports the syncs of a round: nil, or one error per file.
@@ -50,14 +53,18 @@ type directDone struct {
 	errs  []error
 }
 
-// offer queues a partition that must be synced, unless it is in a round or a checkpoint is syncing
-// it. A file must never be synced twice at the same time, because only one of the two syncs would
-// report an error.
+// offer queues a partition that must be synced, unless it is in a round or a background job uses
+// its files. A file must never be synced twice at the same time, because only one of the two syncs
+// would report an error.
 func (s *directRounds) offer(p *partitionState) {
-	if !p.mustSync || p.step != outsideRounds || p.flush.files != nil {
-		return
+	if p.mustSync && p.step == outsideRounds && p.flush.files == nil {
+		p.step = awaitsSync
+		s.partitions++
+		s.add(p)
 	}
-	p.step = awaitsSync
+}
+
+func (s *directRounds) add(p *partitionState) {
 	topic := p.checkpoint.Partition.Topic
 	queue, isActive := s.queues[topic]
 	if !isActive {
@@ -109,35 +116,81 @@ func (d *Disk) startDirectRound(c stage.Context) {
 		unused -= len(other.files.list)
 	}
 	r := d.direct.beginRound(c.Now())
-	for _, p := range r.partitions {
-		p.joinRound(inDirectRound, r.began)
-		p.way = plan.Direct
-		p.mustSync = false
-		for p.taken < len(p.commits) {
-			p.takeCommit()
-		}
-		r.bytes += p.bytes
-		r.unwritten += p.unwritten
-		r.files.add(p.unsyncedFiles)
+	class := d.admitDirect(c.Now(), r)
+	if len(r.partitions) == 0 {
+		d.direct.endRound(r)
+		return
 	}
+	for _, p := range r.partitions {
+		if p.step == awaitsSync {
+			r.load.Add(d.scheduler.LoadOf(len(p.unsyncedFiles), p.unwritten))
+			p.joinDirectRound(c.Now())
+			p.roundFiles = p.unsyncedFiles
+			p.unwritten = 0
+		} else if p.began.Before(r.began) {
+			r.began = p.began
+		}
+		r.files.add(p.roundFiles)
+	}
+	r.job = d.scheduler.Begin(c.Now(), class, r.load)
 	files, parallel := r.files.list, max(unused, d.opts.Parallel)
-	c.Offload(d.expectedTime(len(files), r.bytes+r.unwritten, 0), func() any {
+	c.Offload(d.expectedTime(len(files), r.load.Bytes, 0), func() any {
 		return &directDone{round: r, errs: journal.SyncAll(files, parallel)}
 	})
 }
 
+// admitDirect returns the class of a round. If the device has no room for its unwritten bytes now,
+// those partitions leave the round to be written in slices.
+func (d *Disk) admitDirect(now time.Time, r *directRound) plan.Class {
+	needsWrite := func(p *partitionState) bool {
+		if p.step == inDirectRound { // large appends are in the page cache, and the sync would write them
+			return p.unwritten >= d.opts.BulkBytes && p.writeLimit > 0
+		}
+		isQuiet := p.unwritten < d.opts.BulkBytes && d.scheduler.IsQuiet(p.checkpoint.Partition.Topic)
+		return p.unwritten > 0 && !(isQuiet && len(r.partitions) == 1)
+	}
+	var load plan.Load
+	for _, p := range r.partitions {
+		if needsWrite(p) {
+			load.Add(d.scheduler.LoadOf(len(p.unsyncedFiles), p.unwritten))
+		}
+	}
+	if load.Operations == 0 {
+		return plan.Urgent
+	}
+	slice := d.scheduler.NewSlice(now, plan.Foreground)
+	hasRoom := d.writes.isIdle() && !d.scheduler.IsSaturated() && d.scheduler.Next(now, true, false) == plan.Foreground
+	if (hasRoom && slice.Fits(load)) || d.cannotWriteBack {
+		return plan.Foreground
+	}
+	var rest []*partitionState
+	for _, p := range r.partitions {
+		if needsWrite(p) {
+			d.writes.add(p)
+		} else {
+			rest = append(rest, p)
+		}
+	}
+	r.partitions = rest
+	return plan.Urgent
+}
+
 // directDone answers the partitions of a round, or passes them on to the journal.
 func (d *Disk) directDone(c stage.Context, m *directDone) {
-	r := m.round
+	r, bytes := m.round, int64(0)
+	d.scheduler.End(c.Now(), r.job)
+	for _, p := range r.partitions {
+		bytes += p.bytes
+	}
 	if files, took := len(r.files.list), c.Now().Sub(r.began); files > 0 {
 		if m.errs == nil {
-			d.plan.FilesSynced(c.Now(), files, r.bytes+r.unwritten, took)
+			d.plan.FilesSynced(c.Now(), files, max(bytes, r.load.Bytes), took)
 		}
-		d.stats.Direct.add(files, r.bytes, took)
+		d.stats.Direct.add(files, bytes, took)
 		d.stats.addRound(took)
 	}
 	for _, p := range r.partitions {
-		p.err = r.files.joinErrors(p.unsyncedFiles, m.errs)
+		p.err = r.files.joinErrors(p.roundFiles, m.errs)
 		// A replay of entries that are still in the journal could contradict the files. Then the
 		// journal must have a marker that the files are newer before the commits are answered.
 		if p.err == nil && (p.marker.needed || p.ownEntries > 0) {
@@ -147,6 +200,7 @@ func (d *Disk) directDone(c stage.Context, m *directDone) {
 		}
 		d.finishPartition(c, p)
 	}
+	d.direct.partitions -= len(r.partitions)
 	d.direct.endRound(r)
 	d.continueAfterRound(c)
 }

@@ -38,8 +38,8 @@ type Options struct {
 	// RoundBytes is the size of batches at which a round that goes through the journal takes no more
 	// commits; 8 MiB by default.
 	RoundBytes int64
-	// BulkBytes is the backlog of one partition from which its files are synced directly; 256 KiB by
-	// default.
+	// BulkBytes is the backlog of one partition from which its files are synced directly, and the
+	// most that counts as one operation of the disk; 256 KiB by default.
 	BulkBytes int64
 	// RoundInterval is the Interval of plan.Pace.
 	RoundInterval time.Duration
@@ -81,10 +81,14 @@ func setDefault[T comparable](v *T, d T) {
 //	Commit ─┬▶ pending ─▶ plan ─▶ journal round ─▶ Synced; a checkpoint syncs the files later
 //	        │              ▼           ▲ markers, truncations, log starts
 //	        └─ bulk ─────▶ direct rounds ────────▶ Synced
+//	                        ▼        ▲
+//	                       writes in slices
 type Disk struct {
 	opts Options
 	plan *plan.Plan
-	pace plan.Pace
+	// scheduler knows of every job that uses the device.
+	scheduler *plan.Scheduler
+	pace      plan.Pace
 	// paused is set while a pauseOver is on its way, which begins the next round.
 	paused bool
 
@@ -111,6 +115,9 @@ type Disk struct {
 	synced []*partitionState
 	round  round
 	direct directRounds
+	writes directWrites
+	// cannotWriteBack is set when the system has no call that writes a file without a sync.
+	cannotWriteBack bool
 	// diskFullUntil is when batches may go through the journal again after the disk was full.
 	diskFullUntil time.Time
 	// nextRound is the sequence of the journal's next round, and journalUsed the number of bytes in
@@ -173,6 +180,8 @@ func New(o Options) func() stage.Actor {
 			return &failedDisk{first}
 		}
 		first = &Disk{opts: o, plan: plan.New(o.Parallel), stats: stats{spans: o.Spans}, partitions: map[message.PartitionID]*partitionState{}}
+		first.scheduler = plan.NewScheduler(o.BulkBytes)
+		first.writes.queues = map[message.TopicID][]*partitionState{}
 		first.pace.Interval = o.RoundInterval
 		first.direct.queues = map[message.TopicID][]*partitionState{}
 		return first
@@ -187,6 +196,8 @@ func (d *Disk) Receive(c stage.Context) {
 		d.sweeper.schedule(c)
 	case *directDone:
 		d.directDone(c, m)
+	case *directWritten:
+		d.directWritten(c, m.write)
 	case *journalDone:
 		d.journalDone(c, m)
 	case *pauseOver:
@@ -238,6 +249,8 @@ func (d *Disk) receiveBackground(c stage.Context) {
 		d.checkpointDue(c)
 	case *flushNext:
 		d.flushNext(c)
+	case *flushWritten:
+		d.flushWritten(c, m.write)
 	case *flushDone:
 		d.flushDone(c, m)
 	case *checkpointSaved:
@@ -248,9 +261,10 @@ func (d *Disk) receiveBackground(c stage.Context) {
 	case *tailsSwept:
 		d.sweeper.swept(c)
 	case *writeBackNext:
-		d.writeBackNext(c)
+		d.writeback.paused = false
+		d.startWrites(c)
 	case *writtenBack:
-		d.writtenBack(c, m)
+		d.writtenBack(c, m.write)
 	case *publishStats:
 		d.publish(c)
 	case *message.DirtyReport:

@@ -47,9 +47,11 @@ type partitionState struct {
 	flush         partitionFlush
 
 	bulk plan.Bulk
-	// unwritten is the number of bytes that went through the journal and may not have reached the
-	// log's files on disk.
+	// unwritten is the number of appended bytes that may not have been sent to the device.
 	unwritten int64
+	// writeLimit is how many more of them are written before the next sync. Without it, a partition
+	// that is appended to all the time would never be synced.
+	writeLimit int64
 	// writebackQueued is set while the partition is in writeback.queue.
 	writebackQueued bool
 
@@ -61,6 +63,8 @@ type partitionState struct {
 
 	// commits have no answer yet. The oldest is first.
 	commits []*message.Commit
+	// waitingSince is about when the oldest of them arrived.
+	waitingSince time.Time
 	// laterBytes is the size of the entries for those batches among them that are in no round.
 	laterBytes int64
 	// mustSync is set if the commits that are in no round need a direct round.
@@ -96,10 +100,14 @@ type syncMarker struct {
 	queued bool
 }
 
-// partitionFlush is a partition's part of a running checkpoint.
+// partitionFlush is a partition's part of a background job. No other job may use its files then.
 type partitionFlush struct {
-	// files are those that the checkpoint is syncing; nil if there is no flush.
+	// files are written by the job; nil if there is no flush.
 	files []logsync.Syncer
+	// isCheckpoint is set if they are synced too. Otherwise the job is a writeback.
+	isCheckpoint bool
+	// err is the error of a write before that sync.
+	err error
 	// invalid is set when a failure has overtaken the flush, whose success then proves nothing.
 	invalid bool
 	// end is the offset up to which the log is in its files once the flush is done.
@@ -122,6 +130,8 @@ type partitionRound struct {
 	roundEnd   int64
 	// truncateTo is the lowest offset that the round truncates to; -1 if there is none.
 	truncateTo int64
+	// roundFiles are the files that a direct round syncs.
+	roundFiles []logsync.Syncer
 	err        error
 }
 
@@ -132,8 +142,12 @@ func (p *partitionRound) isSyncedByRound() bool {
 }
 
 // addCommit adds a commit to those that wait for a round.
-func (p *partitionState) addCommit(m *message.Commit) {
+func (p *partitionState) addCommit(m *message.Commit, now time.Time) {
+	if len(p.commits) == 0 {
+		p.waitingSince = now
+	}
 	p.commits = append(p.commits, m)
+	p.unwritten += int64(len(m.Batch))
 	if m.Batch != nil {
 		p.laterBytes += journal.EntryBytes(len(m.Batch))
 	} else if len(m.Files) > 0 || (!m.MoveLogStart && !m.Truncate) {
@@ -151,6 +165,20 @@ func (p *partitionState) joinRound(s step, now time.Time) {
 	p.newLogStart = p.checkpoint.LogStart
 	if p.rewriteLogStart {
 		p.ownEntries++
+	}
+}
+
+// joinDirectRound moves all waiting commits into the partition's direct round, which may have begun
+// with an earlier slice.
+func (p *partitionState) joinDirectRound(now time.Time) {
+	if p.step != inDirectRound {
+		p.joinRound(inDirectRound, now)
+		p.way = plan.Direct
+		p.writeLimit = 2 * p.unwritten
+	}
+	p.mustSync = false
+	for p.taken < len(p.commits) {
+		p.takeCommit()
 	}
 }
 
@@ -204,7 +232,7 @@ func (p *partitionState) addFile(f logsync.Syncer) {
 func (p *partitionState) keepRound(sequence uint64) {
 	p.marker.lastRound = sequence
 	since := &p.since
-	if p.flush.files != nil {
+	if p.flush.isCheckpoint {
 		since = &p.flush.since
 	}
 	if *since == 0 {
@@ -240,7 +268,6 @@ func (p *partitionState) roundSynced() {
 	p.flush.since = 0
 	p.maybeUnsynced = false
 	p.files = filesSound
-	p.unwritten = 0
 }
 
 // written records that the journal has a marker of the latest sync.
@@ -266,6 +293,7 @@ func (p *partitionState) fail() {
 	p.commits = nil
 	p.taken = 0
 	p.laterBytes = 0
+	p.unwritten = 0
 	p.mustSync = false
 }
 
@@ -279,20 +307,28 @@ func (p *partitionState) recoverySent() {
 	}
 }
 
-// needsFlush reports whether a checkpoint can sync files of the partition now.
+// needsFlush reports whether a checkpoint must sync files of the partition.
 func (p *partitionState) needsFlush() bool {
-	return p.files != syncFailed && p.flush.files == nil && p.toReplay == nil && (len(p.unsyncedFiles) > 0 || p.since > 0)
+	return p.files != syncFailed && p.toReplay == nil && (len(p.unsyncedFiles) > 0 || p.since > 0)
 }
 
 // beginFlush moves the unsynced files to those that a checkpoint syncs.
 func (p *partitionState) beginFlush() {
 	p.flush.files = p.unsyncedFiles
+	p.flush.isCheckpoint = true
 	p.unsyncedFiles = nil
 	p.flush.end = p.durableEnd
-	p.unwritten = 0
+	p.writeLimit = 2 * p.unwritten
 	if p.flush.files == nil {
 		p.flush.files = []logsync.Syncer{}
 	}
+}
+
+// releaseFiles ends a flush. It returns false if a failure has overtaken it.
+func (p *partitionState) releaseFiles() (isValid bool) {
+	isValid = !p.flush.invalid
+	p.flush = partitionFlush{end: p.flush.end, since: p.flush.since}
+	return isValid
 }
 
 // endFlush records that the flushed files are synced.

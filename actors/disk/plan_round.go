@@ -35,7 +35,8 @@ func (d *Disk) planRound() {
 	}
 }
 
-// chooseWays lets the plan decide between the journal and a direct sync for each partition.
+// chooseWays lets the plan decide between the journal and a direct sync for each partition. The
+// scheduler then keeps each way within the disk's budgets.
 func (d *Disk) chooseWays() {
 	r, spare := &d.round, d.journalRoom()
 	for _, p := range r.partitions {
@@ -43,11 +44,17 @@ func (d *Disk) chooseWays() {
 	}
 	for _, p := range r.partitions {
 		r.planned = append(r.planned, plan.Partition{Files: len(p.unsyncedFiles), Bytes: p.bytes,
-			Unwritten: p.unwritten, Required: d.requiredWay(p, spare >= 0)})
+			Unwritten: max(0, p.unwritten-p.bytes-p.laterBytes), Required: d.requiredWay(p, spare >= 0)})
 	}
 	d.plan.Choose(r.began, r.planned, d.journalRoom())
 	for i, p := range r.partitions {
 		p.way = r.planned[i].Way
+		// A direct sync would wait for a checkpoint's flush. Only if all bytes fit may a partition take
+		// the journal against the plan.
+		mayUseJournal := p.way == plan.Journal || (spare >= 0 && !p.maybeUnsynced)
+		if mayUseJournal && p.bytes > 0 && !p.flush.isCheckpoint {
+			p.way = d.scheduler.Way(r.began, p.checkpoint.Partition.Topic, p.bytes, p.way, d.direct.partitions)
+		}
 		if p.way == plan.Direct {
 			r.directBytes += p.bytes
 			d.requeueForSync(p)
@@ -65,7 +72,7 @@ func (d *Disk) requiredWay(p *partitionState, hasRoom bool) plan.Way {
 	case p.maybeUnsynced:
 		return plan.Direct
 	case !hasRoom:
-	case p.flush.files != nil, isSmall && (d.sweeper.tails != nil || len(d.direct.queues) > 0):
+	case p.flush.isCheckpoint, isSmall && (d.sweeper.tails != nil || d.direct.partitions > 0):
 		return plan.Journal
 	}
 	return plan.Either

@@ -16,6 +16,7 @@ type round struct {
 	// running is set while offloaded work uses the journal.
 	running bool
 	began   time.Time
+	job     plan.JobID
 
 	partitions []*partitionState
 	// planned is the plan's view of each partition.
@@ -75,7 +76,7 @@ func (d *Disk) startJournalRound(c stage.Context) bool {
 // beyond a few megabytes, and producers that wait for the end of one huge round send nothing
 // meanwhile. So a limited round that is full takes only small backlogs of other topics.
 func (d *Disk) takePending(isLimited bool) {
-	r, rest, room := &d.round, d.pending[:0], d.opts.RoundBytes
+	r, rest, room := &d.round, d.pending[:0], d.scheduler.RoundBytes(d.opts.RoundBytes)
 	var filler message.TopicID
 	for _, p := range d.pending {
 		topic := p.checkpoint.Partition.Topic
@@ -104,6 +105,7 @@ func (d *Disk) isSmall(backlog int64) bool { return backlog < d.opts.BulkBytes/s
 func (d *Disk) writeJournal(c stage.Context) {
 	r := &d.round
 	r.running = true
+	r.job = d.scheduler.BeginRound(r.began, r.journalBytes)
 	j, entries := d.journal, r.entries
 	c.Offload(d.expectedTime(0, 0, r.journalBytes), func() any {
 		_, err := j.Write(entries)
@@ -120,6 +122,7 @@ func (d *Disk) expectedTime(files int, direct, journal int64) time.Duration {
 func (d *Disk) journalDone(c stage.Context, m *journalDone) {
 	r := &d.round
 	took, needsSpace := c.Now().Sub(r.began), errors.Is(m.err, vfs.ErrDiskFull) && r.hasBatches()
+	d.scheduler.End(c.Now(), r.job)
 	if m.err == nil {
 		d.plan.JournalWritten(c.Now(), r.journalBytes, took)
 		d.stats.Journal.add(0, r.journalBytes, took)

@@ -55,7 +55,7 @@ func (n *node) startPartition(i int) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	n.logs[id(i)] = f
+	n.logs[id(i)] = logFile{f}
 }
 
 // commit appends a batch of this size to a partition and commits it.

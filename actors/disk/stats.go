@@ -4,6 +4,7 @@ import (
 	"math/bits"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/disk/plan"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
@@ -30,19 +31,27 @@ type Stats struct {
 	Partitions int
 
 	Compactions Compactions
+	// Usage reports which of the disk's budgets is used up.
+	Usage plan.Usage
 
 	// ActorFailed is set when the actor has failed. Nothing is made durable until the process
 	// restarts.
 	ActorFailed bool
 }
 
-var _ message.CommitCounter = (*Stats)(nil)
+var (
+	_ message.CommitCounter = (*Stats)(nil)
+	_ message.DiskSharer    = (*Stats)(nil)
+)
 
 // CommitCount implements message.CommitCounter.
 func (s *Stats) CommitCount() uint64 { return s.Commits }
 
 // SyncedBytes implements message.SyncCounter.
 func (s *Stats) SyncedBytes() int64 { return int64(s.Direct.Bytes + s.Journal.Bytes) }
+
+// IsShared implements message.DiskSharer.
+func (s *Stats) IsShared(now time.Time) bool { return now.Before(s.Usage.SharedUntil) }
 
 // WayStats counts the rounds that made data durable in one way.
 type WayStats struct {
@@ -111,6 +120,7 @@ func (d *Disk) publishLater(c stage.Context) {
 func (d *Disk) publish(c stage.Context) {
 	d.stats.publishScheduled = false
 	s := d.stats.Stats
+	s.Usage = d.scheduler.Usage()
 	s.Compactions.Dirtiest = d.cleaner.Dirtiest()
 	s.Compactions.Uncleanable = d.cleaner.Uncleanable()
 	if d.journal != nil {
@@ -120,13 +130,14 @@ func (d *Disk) publish(c stage.Context) {
 	}
 	c.Publish(&s)
 	d.reportStall(c)
+	d.startWrites(c) // a job that is stuck no longer holds up others
 }
 
 // reportStall has the broker actor probe the disk if rounds are slow, or one does not end.
 func (d *Disk) reportStall(c stage.Context) {
 	s := &d.stats
 	running := d.oldestRound(c.Now())
-	if d.round.running || len(d.direct.running) > 0 {
+	if d.round.running || !d.scheduler.IsIdle() {
 		d.publishLater(c)
 	}
 	if running >= publishEvery/2 || s.roundsTook > time.Duration(s.rounds)*message.SlowSync {
@@ -136,13 +147,11 @@ func (d *Disk) reportStall(c stage.Context) {
 	s.roundsTook = 0
 }
 
-// oldestRound returns for how long a round has been running, or 0.
-func (d *Disk) oldestRound(now time.Time) (age time.Duration) {
+// oldestRound returns for how long a round or another job has been running, or 0.
+func (d *Disk) oldestRound(now time.Time) time.Duration {
+	age := d.scheduler.Oldest(now)
 	if d.round.running {
-		age = now.Sub(d.round.began)
-	}
-	if len(d.direct.running) > 0 {
-		age = max(age, now.Sub(d.direct.running[0].began))
+		age = max(age, now.Sub(d.round.began))
 	}
 	return age
 }

@@ -1,105 +1,108 @@
 package disk
 
 import (
+	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/disk/plan"
 	"github.com/troupe-broker/troupe/actors/stage"
-	"github.com/troupe-broker/troupe/persistence/logsync"
 )
 
-// writeback has the system write the dirty pages of log files to disk all the time, in small
-// portions. A sync has to write all dirty pages of a file, and while it writes megabytes the
-// journal's syncs wait.
+// writeback writes the dirty pages of log files to disk all the time, in small portions. Otherwise
+// a checkpoint would have to write all that the journal holds, while the ring fills up.
 type writeback struct {
-	queue   []*partitionState
-	running bool
-	// unsupported is set when the system has no such call.
-	unsupported bool
+	queue []*partitionState
+	// running is the job; nil if there is none.
+	running *write
+	// paused is set while a writeBackNext is on its way.
+	paused bool
 }
 
-// Messages that the actor sends to itself.
-type (
-	writeBackNext struct{}
-	writtenBack   struct{ ok bool }
-)
+// writeBackNext ends the pause between two portions.
+type writeBackNext struct{}
 
 const (
-	// writebackBytes is how much of one partition is worth a system call.
-	writebackBytes = 128 << 10
-	// writebackPause is the pause between portions, in which the journal has the disk to itself.
+	// writebackShare divides Options.BulkBytes, for how much of one partition is worth an operation.
+	writebackShare = 2
+	// writebackPause is the least time from the beginning of a portion to that of the next.
 	writebackPause = 2 * time.Millisecond
-	// writebackOverdueBytes is how much a partition must have to join the portion of another.
-	writebackOverdueBytes = 512 << 10
-	// writebackBacklog is the length of the queue at which a portion may have two partitions; at
-	// twice the length it may have three, and so on.
-	writebackBacklog = 16
+	// writebackOverdue multiplies Options.BulkBytes, for how much a partition must have to join the
+	// portion of another.
+	writebackOverdue = 2
 	writebackCost    = 100 * time.Microsecond
 )
 
-// queueWriteback records that bytes of a partition went to the journal, while those in its files
-// may still be in the page cache only.
-func (d *Disk) queueWriteback(c stage.Context, p *partitionState) {
-	w := &d.writeback
-	p.unwritten += p.bytes
-	if p.unwritten < writebackBytes || p.writebackQueued || w.unsupported {
-		return
+func (w *writeback) isDue() bool { return len(w.queue) > 0 && w.running == nil && !w.paused }
+
+// holdsUpCommits reports whether a direct round waits for the job.
+func (w *writeback) holdsUpCommits() bool {
+	mustSync := func(p *partitionState) bool { return p.mustSync }
+	return w.running != nil && slices.ContainsFunc(w.running.partitions, mustSync)
+}
+
+// writebackBytes returns how much of one partition is worth a write. A saturated disk has no
+// operations to spare.
+func (d *Disk) writebackBytes() int64 {
+	if d.scheduler.IsSaturated() {
+		return writebackOverdue * d.opts.BulkBytes
 	}
-	p.writebackQueued = true
-	w.queue = append(w.queue, p)
-	if !w.running {
-		d.writeBackNext(c)
+	return d.opts.BulkBytes / writebackShare
+}
+
+// queueWriteback queues a partition with enough bytes that may be in the page cache only.
+func (d *Disk) queueWriteback(p *partitionState) {
+	if p.unwritten >= d.writebackBytes() && !p.writebackQueued && !d.cannotWriteBack {
+		p.writebackQueued = true
+		d.writeback.queue = append(d.writeback.queue, p)
 	}
 }
 
-// nextPortion returns the partitions at the front of the queue that are written back together.
-// Under load each one first waits longer for its turn, because few large writes cost less than many
-// small ones.
-func (w *writeback) nextPortion() []*partitionState {
-	n := 1
-	for n <= len(w.queue)/writebackBacklog && w.queue[n].unwritten >= writebackOverdueBytes {
-		n++
-	}
-	return w.queue[:n]
-}
-
-// writeBackNext writes back the next portion of files.
-func (d *Disk) writeBackNext(c stage.Context) {
-	w := &d.writeback
-	w.running = len(w.queue) > 0
-	if !w.running {
-		return
-	}
-	portion := w.nextPortion()
-	w.queue = w.queue[len(portion):]
-	var files []logsync.WriteBacker
-	for _, p := range portion {
-		p.writebackQueued = false
-		known := len(files)
-		for _, f := range p.unsyncedFiles {
-			if f, ok := f.(logsync.WriteBacker); ok {
-				files = append(files, f)
+// writeBack writes the next portion. Under load each partition first waits longer for its turn,
+// because few large writes cost less than many small ones.
+func (d *Disk) writeBack(c stage.Context) {
+	b, w := &d.writeback, d.newWrite(c, plan.Background)
+	for len(b.queue) > 0 {
+		p := b.queue[0]
+		if d.needsWriteback(p) {
+			bytes, isOverdue := p.unwritten, p.unwritten >= writebackOverdue*d.opts.BulkBytes
+			if isOverdue {
+				bytes -= bytes % d.opts.BulkBytes // whole operations
 			}
+			if (len(w.partitions) > 0 && !isOverdue) || !w.add(p, p.unsyncedFiles, bytes) {
+				break
+			}
+			p.flush.files = p.unsyncedFiles
 		}
-		if len(files) > known {
-			p.unwritten = 0
-		}
+		p.writebackQueued = false
+		b.queue = b.queue[1:]
 	}
-	c.Offload(writebackCost, func() any {
-		ok := true
-		for _, f := range files {
-			ok = f.WriteBack() && ok
-		}
-		return &writtenBack{ok}
-	})
+	if len(w.partitions) > 0 {
+		b.running = w
+		d.startWrite(c, w, &writtenBack{w})
+	}
 }
 
-func (d *Disk) writtenBack(c stage.Context, m *writtenBack) {
-	w := &d.writeback
-	if !m.ok {
-		w.unsupported = true
-		w.running = false
-		w.queue = nil
-		return
+// needsWriteback reports whether no sync has written a queued partition, or is about to.
+func (d *Disk) needsWriteback(p *partitionState) bool {
+	return p.unwritten >= d.writebackBytes() && len(p.unsyncedFiles) > 0 && !p.isSyncedByRound() &&
+		p.flush.files == nil && !d.closed
+}
+
+func (d *Disk) writtenBack(c stage.Context, w *write) {
+	d.endWrite(c, w)
+	b := &d.writeback
+	b.running = nil
+	for i, p := range w.partitions {
+		if isValid := p.releaseFiles(); isValid && w.logs[i].Err != nil {
+			d.failFiles(c, p, w.logs[i].Err)
+		}
+		d.queueWriteback(p)
+		d.direct.offer(p)
 	}
-	c.After(writebackPause, &writeBackNext{})
+	if pause := writebackPause - max(c.Now().Sub(w.began), 0); pause > 0 {
+		b.paused = true
+		c.After(pause, &writeBackNext{})
+	}
+	d.recoverWaiting(c)
+	d.continueAfterRound(c)
 }

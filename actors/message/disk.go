@@ -1,6 +1,10 @@
 package message
 
-import "github.com/troupe-broker/troupe/persistence/logsync"
+import (
+	"time"
+
+	"github.com/troupe-broker/troupe/persistence/logsync"
+)
 
 // Recover asks the disk, when a replica starts, for what the replica must know before it opens its
 // log. Recovered answers it.
@@ -80,6 +84,13 @@ type Synced struct {
 type SyncFailed struct {
 	Incarnation uint64
 	Err         error
+}
+
+// DiskSharer is the view that the disk actor publishes.
+type DiskSharer interface {
+	// IsShared reports whether appends have lately waited for the disk. Other work then takes small
+	// steps, and leaves the disk at least half of the time.
+	IsShared(now time.Time) bool
 }
 
 // PartitionDeleted asks the disk to drop a deleted partition's journal entries and checkpoints.

@@ -59,6 +59,8 @@ const (
 	// stepCost is the expected duration of a step for each of its bytes.
 	stepCost = 5 * time.Nanosecond
 	swapCost = 2 * time.Millisecond
+	// sharedPauseMax limits the pause for a shared disk, since a jump of the clock looks like a step.
+	sharedPauseMax = 250 * time.Millisecond
 	// stepBlocks is how many I/O buffers a step reads and writes.
 	stepBlocks = 2
 	// heldCheckInterval is the least time between two checks of a log whose records a queue needs.
@@ -248,7 +250,9 @@ func (k *compaction) stepBytes() int64 {
 func (k *compaction) step(c stage.Context) {
 	k.stepRunning = true
 	pass, bytes, startedAt := k.pass, k.stepBytes(), c.Now()
+	isShared := isDiskShared(c)
 	c.Offload(time.Duration(bytes)*stepCost, func() any {
+		pass.SyncOften(isShared)
 		done, processed, err := pass.Step(bytes)
 		return &stepped{pass: pass, done: done, bytes: processed, startedAt: startedAt, err: err}
 	})
@@ -288,14 +292,25 @@ func (k *compaction) endIfCanceled(c stage.Context, l localLog) bool {
 	return true
 }
 
-// pace runs the next step when the rate allows it.
+// isDiskShared reports whether background work should make room for appends. A full disk needs
+// that work more.
+func isDiskShared(c stage.Context) bool {
+	disk, ok := c.Published(message.DiskAt(c.Self().Node)).(message.DiskSharer)
+	return ok && disk.IsShared(c.Now()) && !vfs.SpaceOf(c.FS()).Full()
+}
+
+// pace runs the next step when the rate and the disk allow it.
 func (k *compaction) pace(c stage.Context, m *stepped) {
+	took, wait := c.Now().Sub(m.startedAt), time.Duration(0)
+	if isDiskShared(c) {
+		wait = min(took, sharedPauseMax)
+	}
 	if rate := k.limits.BytesPerSecond; rate > 0 {
-		due := time.Duration(float64(m.bytes) / rate * float64(time.Second))
-		if wait := due - c.Now().Sub(m.startedAt); wait > 0 {
-			c.After(wait, &continuePass{k.pass})
-			return
-		}
+		wait = max(wait, time.Duration(float64(m.bytes)/rate*float64(time.Second))-took)
+	}
+	if wait > 0 {
+		c.After(wait, &continuePass{k.pass})
+		return
 	}
 	k.step(c)
 }

@@ -46,7 +46,9 @@ const (
 	mismatchRetryDelay = 10 * time.Minute
 	// scrubBytes is how much of an open log each sweep reads and checks.
 	scrubBytes = 4 << 20
-	scrubCost  = 500 * time.Microsecond
+	// scrubBytesShared is that amount while appends wait for the disk.
+	scrubBytesShared = 512 << 10
+	scrubCost        = 500 * time.Microsecond
 )
 
 // idle reports whether the log may be closed. Only the view of an open log reports its damage.
@@ -255,9 +257,12 @@ func (r *repairs) scrub(c stage.Context, l localLog, bounds logview.Bounds) {
 		return
 	}
 	r.scrubbing = true
-	v := l.View(bounds)
+	v, bytes := l.View(bounds), scrubBytes
+	if isDiskShared(c) {
+		bytes = scrubBytesShared
+	}
 	c.Offload(scrubCost, func() any {
-		damaged, next, err := scrubRange(v, from, end)
+		damaged, next, err := scrubRange(v, from, end, bytes)
 		return &scrubbed{next: next, damaged: damaged, err: err}
 	})
 }
@@ -278,9 +283,9 @@ func (r *repairs) scrubDone(m *scrubbed) bool {
 	return m.err == nil
 }
 
-// scrubRange reads and checks about scrubBytes from an offset on.
-func scrubRange(v logview.View, from, end int64) (damaged []logview.Damaged, next int64, err error) {
-	s, err := v.Read(from, end, scrubBytes, true)
+// scrubRange reads and checks about so many bytes from an offset on.
+func scrubRange(v logview.View, from, end int64, bytes int) (damaged []logview.Damaged, next int64, err error) {
+	s, err := v.Read(from, end, bytes, true)
 	next = s.Next
 	if d, ok := errors.AsType[*logview.Damaged](err); ok {
 		next = d.Next

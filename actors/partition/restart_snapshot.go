@@ -97,7 +97,7 @@ func (k *logProducers) stage(c stage.Context, l localLog, disk *commits, to stag
 	}
 	c.Offload(snapshotSyncCost, func() any {
 		if index != nil { // or the kernel would write the indexes of all logs in one burst
-			index.WriteBack()
+			index.WriteBack(0)
 		}
 		return &snapshotSynced{staged, to, errors.Join(file.Sync(), file.Close())}
 	})

@@ -34,7 +34,7 @@ func (k *logProof) advance(c stage.Context, l localLog) (isComplete bool) {
 		v, result := l.View(logview.Bounds{}), &logProved{}
 		k.reading = result
 		c.Offload(scrubCost, func() any {
-			result.damaged, result.next, result.err = scrubRange(v, from, end)
+			result.damaged, result.next, result.err = scrubRange(v, from, end, scrubBytes)
 			return result
 		})
 	}

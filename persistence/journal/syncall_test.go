@@ -16,9 +16,9 @@ type countedFile struct {
 	err     error
 }
 
-func (f *countedFile) WriteBack() bool {
+func (f *countedFile) WriteBack(int64) (logsync.Writing, bool) {
 	f.written.Add(1)
-	return true
+	return nil, true
 }
 
 func (f *countedFile) Sync() error {

@@ -104,6 +104,9 @@ type Compaction struct {
 	done      bool
 	// swapFailed: a swap has failed, and recovery has to finish or undo it.
 	swapFailed bool
+
+	// syncsOften is the value of SyncOften.
+	syncsOften bool
 }
 
 // CompactionStats counts what a pass has done.
@@ -431,9 +434,16 @@ type segmentWriter struct {
 	dropped  []int64 // offsets of the markers that were removed
 }
 
-// syncEvery is how many bytes of a new segment are written between two syncs: a gigabyte at once
+// syncBytes is how many bytes of a new segment are written between two syncs: a gigabyte at once
 // would delay all other syncs.
-const syncEvery = 8 << 20
+const syncBytes, syncBytesShared = 8 << 20, 512 << 10
+
+// SyncOften makes the next steps sync less at a time, for a disk that appends are waiting for.
+func (c *Compaction) SyncOften(on bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.syncsOften = on
+}
 
 func (c *Compaction) createOutput() error {
 	base := c.segments[c.group].base
@@ -457,6 +467,10 @@ func (o *segmentWriter) write(c *Compaction, b record.Batch) error {
 	o.next = b.NextOffset()
 	c.stats.Written += int64(len(b))
 	o.unsynced += int64(len(b))
+	syncEvery := int64(syncBytes)
+	if c.syncsOften {
+		syncEvery = syncBytesShared
+	}
 	if o.unsynced < syncEvery {
 		return nil
 	}

@@ -125,11 +125,9 @@ func (h *handle) remove() error {
 }
 
 // Sync makes the file durable, even after the log was closed. For a removed file it does nothing.
-func (h *handle) Sync() error {
-	if h.removed.Load() {
-		return nil
-	}
-	err := h.sync()
+func (h *handle) Sync() error { return h.unlessRemoved(h.sync(vfs.File.Sync)) }
+
+func (h *handle) unlessRemoved(err error) error {
 	if err == nil || h.removed.Load() || errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -138,9 +136,12 @@ func (h *handle) Sync() error {
 
 // sync opens the file again if the log has closed it, which may happen during a sync: the written
 // bytes still have to become durable.
-func (h *handle) sync() error {
+func (h *handle) sync(syncOpen func(vfs.File) error) error {
+	if h.removed.Load() {
+		return nil
+	}
 	if f := h.file.Load(); f != nil && f != closed {
-		err := (*f).Sync()
+		err := syncOpen(*f)
 		if err == nil {
 			h.dropPageCache(*f)
 		}

@@ -11,8 +11,17 @@ type Syncer interface{ Sync() error }
 
 // WriteBacker is a Syncer whose dirty pages can be written before the sync.
 type WriteBacker interface {
-	// WriteBack begins to write them. It returns false if the system cannot do that.
-	WriteBack() bool
+	// WriteBack begins to write them, except for those of the last keep bytes. It returns nil if
+	// nothing has begun. isSupported is false if the system can never do that.
+	WriteBack(keep int64) (w Writing, isSupported bool)
+}
+
+// Writing is a file whose pages are being written. Its Sync makes durable all that the file had at
+// WriteBack, the kept bytes too.
+type Writing interface {
+	Syncer
+	// Await waits for the pages. No Sync reports their error again, so it counts as that of a Sync.
+	Await() error
 }
 
 // JournalEntry is the batch at BaseOffset, a truncation to BaseOffset (Batch is nil), or a move of

@@ -39,14 +39,6 @@ func freeAhead(f File) error {
 	return f.Truncate(size)
 }
 
-// WriteBack starts to write a file's dirty pages to disk without waiting. It returns false if the
-// system cannot do that. It makes nothing durable. The Sync that must follow has less to write, and
-// it also reports errors of this write.
-func WriteBack(f File) bool {
-	s, ok := f.(Sender)
-	return ok && !errors.Is(s.Fd(writeBack), errors.ErrUnsupported)
-}
-
 func (f *cachedFile) allocate(size int64) error {
 	file, err := f.pin("allocate")
 	if err != nil {

@@ -7,10 +7,17 @@ func allocate(fd uintptr, size int64) error {
 	return err
 }
 
-// writeBack leaves out the flags that wait, because these would consume the error that the next
-// sync must report.
-func writeBack(fd uintptr) error {
-	return unix.SyncFileRange(int(fd), 0, 0, unix.SYNC_FILE_RANGE_WRITE)
+// writeBack starts to write the pages up to end, or all of them with 0. It leaves out the flags
+// that wait, because these would consume the error that the next sync must report.
+func writeBack(fd uintptr, end int64) error {
+	return unix.SyncFileRange(int(fd), 0, end, unix.SYNC_FILE_RANGE_WRITE)
+}
+
+func awaitWriteBack(fd uintptr) error {
+	_, err := retryInterrupted(func() (int, error) {
+		return 0, unix.SyncFileRange(int(fd), 0, 0, unix.SYNC_FILE_RANGE_WAIT_AFTER)
+	})
+	return err
 }
 
 // allocateBeyondEnd allocates space and leaves the file's length as it is.

@@ -6,7 +6,9 @@ import "errors"
 
 func allocate(uintptr, int64) error { return errors.ErrUnsupported }
 
-func writeBack(uintptr) error { return errors.ErrUnsupported }
+func writeBack(uintptr, int64) error { return errors.ErrUnsupported }
+
+func awaitWriteBack(uintptr) error { return errors.ErrUnsupported }
 
 func allocateBeyondEnd(uintptr, int64, int64) error { return errors.ErrUnsupported }
 

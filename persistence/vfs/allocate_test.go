@@ -18,7 +18,7 @@ func TestAllocatedRoomIsZerosAndStays(t *testing.T) {
 		wantContent(t, f, "hello\x00\x00\x00")
 		_, err = f.WriteAt([]byte("!"), 5)
 		must(t, err)
-		WriteBack(f) // a hint without a visible effect
+		_ = WriteBack(f, 0) // a hint without a visible effect
 		must(t, f.Sync())
 		wantContent(t, f, "hello!\x00\x00")
 	})

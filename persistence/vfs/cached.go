@@ -498,7 +498,11 @@ func (f *cachedFile) Size() (int64, error) {
 // from here on, even if it is written during the sync. That only affects which descriptor is closed
 // first.
 func (f *cachedFile) Sync() error {
-	file, err := f.pinFlushed("sync")
+	return f.syncPinned(f.pinFlushed("sync"))
+}
+
+// syncPinned takes the result of a pin, and syncs that file.
+func (f *cachedFile) syncPinned(file File, err error) error {
 	if err != nil {
 		return err
 	}

@@ -1,13 +1,19 @@
 package vfs
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Budget limits the device of a MemoryFS, as a cloud limits a network disk. The device serves its
 // operations in order. Writes reach it when they are written back or synced, and reads only if a
 // loss of power has emptied the page cache. The zero Budget has no limits.
 type Budget struct {
-	// Operations and Bytes are the limits for a second. An operation has at most 256 KiB.
+	// Operations and Bytes are the limits for a second.
 	Operations, Bytes float64
+	// OperationBytes is the most that counts as one operation; 256 KiB by default. A page is a 64th
+	// of that, so a test can scale all sizes down.
+	OperationBytes int64
 	// Latency is the time of an operation on an idle device.
 	Latency time.Duration
 	// Burst is how much unused time the device saves up.
@@ -20,11 +26,10 @@ type Budget struct {
 // DeviceUse counts what has reached a device with a Budget.
 type DeviceUse struct{ Operations, Written, Read int64 }
 
-const (
-	operationBytesMax = 256 << 10
-	pageBytes         = 4 << 10
-	readAheadBytes    = 128 << 10
-)
+const readAheadBytes = 128 << 10
+
+func (b *Budget) operationBytes() int64 { return cmp.Or(b.OperationBytes, 256<<10) }
+func (b *Budget) pageBytes() int64      { return max(b.operationBytes()/64, 1) }
 
 // device is the queue behind a Budget.
 type device struct {
@@ -66,7 +71,7 @@ func (m *MemoryFS) hasBudget() bool { return m.opts.Budget.Operations > 0 }
 // submit queues the operations for so many bytes, and returns when the last one ends.
 func (m *MemoryFS) submit(bytes int64, counter *int64) time.Time {
 	b, d, now := &m.opts.Budget, &m.device, m.opts.Now()
-	operations := (bytes + operationBytesMax - 1) / operationBytesMax
+	operations := (bytes + b.operationBytes() - 1) / b.operationBytes()
 	pay := func(paid time.Time, seconds float64) time.Time {
 		return later(paid, now.Add(-b.Burst)).Add(time.Duration(seconds * float64(time.Second)))
 	}
@@ -99,7 +104,8 @@ func (m *MemoryFS) sendDirty(f *file, keep int64) {
 	}
 	c.dirty = keep
 	if m.hasBudget() {
-		c.sentUntil = m.submit((bytes+pageBytes-1)/pageBytes*pageBytes, &m.device.used.Written)
+		page := m.opts.Budget.pageBytes()
+		c.sentUntil = m.submit((bytes+page-1)/page*page, &m.device.used.Written)
 		m.device.hasMetadata = m.device.hasMetadata || f.size()-keep != c.sentSize
 	}
 	c.sentSize = f.size() - keep
@@ -119,7 +125,8 @@ func (m *MemoryFS) syncOnDevice(f *file) {
 func (m *MemoryFS) writeMetadata(after time.Time) {
 	m.device.hasMetadata = false
 	if m.hasBudget() {
-		m.waitUntil(later(m.submit(pageBytes, &m.device.used.Written), after.Add(m.opts.Budget.Latency)))
+		end := m.submit(m.opts.Budget.pageBytes(), &m.device.used.Written)
+		m.waitUntil(later(end, after.Add(m.opts.Budget.Latency)))
 	}
 }
 

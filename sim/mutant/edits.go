@@ -103,11 +103,11 @@ if planted.Is("wiped-votes") {
 }
 return uint64(binary.BigEndian.Uint32(v.Directory[:]))<<32 | uint64(uint32(v.Node)+1)
 `},
-	{"actors/disk/checkpoint.go", `return &flushDone{errs: journal.SyncAll(files, parallel), began: began}`, `
+	{"actors/disk/checkpoint.go", `return &flushDone{errs: journal.SyncAll(files, parallel), job: job}`, `
 if planted.Is("checkpoint-unsynced") {
-	return &flushDone{began: began}
+	return &flushDone{job: job}
 }
-return &flushDone{errs: journal.SyncAll(files, parallel), began: began}
+return &flushDone{errs: journal.SyncAll(files, parallel), job: job}
 `},
 	{"actors/disk/checkpoint.go", `if needed := p.firstNeeded(); needed > 0 {`, `if needed := p.firstNeeded(); needed > 0 && !planted.Is("journal-recycled-early") {`},
 	{"actors/disk/commits.go", `c.After(pause, &pauseOver{})`, `
@@ -292,6 +292,13 @@ if body != nil && planted.Is("journal-unchained") {
 if errs[i] = files[i].Sync(); errs[i] != nil && planted.Is("failed-sync-retried") {
 	errs[i] = files[i].Sync()
 }
+`},
+	{"persistence/journal/syncall.go", `logs[i].Err = errors.Join(logs[i].Err, w.Await())`, `
+err := w.Await()
+if err != nil && planted.Is("failed-sync-retried") {
+	err = w.Await()
+}
+logs[i].Err = errors.Join(logs[i].Err, err)
 `},
 	{"persistence/log/aborts.go", `if len(missing) == 0 {`, `if len(missing) == 0 || planted.Is("aborts-forgotten") {`},
 	{"persistence/log/aborts.go", `for _, a := range all[sort.Search(len(all), func(k int) bool { return all[k].LastOffset >= from }):] {`, `

@@ -5,15 +5,20 @@ var roundEdits = []edit{
 	{"actors/disk/round.go", `topic := p.checkpoint.Partition.Topic`, `
 topic := p.checkpoint.Partition.Topic
 if planted.Is("ack-overtakes-sync") && p.step == inDirectRound && !p.mustSync && p.taken < len(p.commits) &&
-	p.ownEntries == 0 && !p.marker.needed {
+	p.ownEntries == 0 && !p.marker.needed && d.direct.isSyncing(p) {
 	d.overtake(p)
 }
 `},
 	{"actors/disk/direct.go", `type fileSet struct {`, `
+func (s *directRounds) isSyncing(p *partitionState) bool {
+	return slices.ContainsFunc(s.running, func(r *directRound) bool { return slices.Contains(r.partitions, p) })
+}
+
 func (d *Disk) overtake(p *partitionState) {
 	for _, r := range d.direct.running {
 		r.partitions = slices.DeleteFunc(r.partitions, func(other *partitionState) bool { return other == p })
 	}
+	d.direct.partitions--
 	for i, m := range p.commits[:p.taken] {
 		p.commits[i] = &message.Commit{Partition: m.Partition, Incarnation: m.Incarnation, LogEnd: m.LogEnd}
 	}
@@ -24,8 +29,8 @@ func (d *Disk) overtake(p *partitionState) {
 
 type fileSet struct {
 `},
-	{"actors/disk/direct.go", `p.err = r.files.joinErrors(p.unsyncedFiles, m.errs)`, `
-p.err = r.files.joinErrors(p.unsyncedFiles, m.errs)
+	{"actors/disk/direct.go", `p.err = r.files.joinErrors(p.roundFiles, m.errs)`, `
+p.err = r.files.joinErrors(p.roundFiles, m.errs)
 for planted.Is("sync-covers-later") && p.taken < len(p.commits) {
 	p.takeCommit()
 	p.mustSync = false

@@ -9,6 +9,8 @@ c.Offload(d.expectedTime(len(files), 0, 0), func() any {
 		defer func() { d.sweeper.tails.InCheckpoint = false }()
 	}
 `},
+	{"actors/disk/checkpoint.go", `if p.unwritten > 0 && !d.cannotWriteBack {`,
+		`if p.unwritten > 0 && !d.cannotWriteBack && !planted.Is("checkpoint-passes-tail") {`},
 	{"persistence/vfs/tails.go", `type Tails struct {`, `
 func (s *Tails) skips() bool { return s.InCheckpoint && planted.Is("checkpoint-passes-tail") }
 
