@@ -1,9 +1,13 @@
 package node
 
 import (
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/disk"
+	"github.com/troupe-broker/troupe/actors/disk/plan"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
@@ -33,13 +37,16 @@ var (
 	compactTookDesc   = prometheus.NewDesc("troupe_compaction_last_seconds", "Duration of the last compaction.", nil, nil)
 	dirtiestDesc      = prometheus.NewDesc("troupe_compaction_dirty_ratio_max", "Largest share of a compacted log that is new since its last compaction.", nil, nil)
 	uncleanableDesc   = prometheus.NewDesc("troupe_compaction_uncleanable_partitions", "Partitions whose log cannot be compacted and is skipped. The node's log has the reason.", nil, nil)
+	saturatedDesc     = prometheus.NewDesc("troupe_disk_saturated_seconds_total", "Time for which appends have waited for a disk at its limit. The label budget is bytes or operations.", []string{"budget"}, nil)
+	topicShareDesc    = prometheus.NewDesc("troupe_disk_topic_share_ratio", "Share of the used-up budget, for the three topics that use most. Absent unless the disk is at its limit.", []string{"budget", "topic"}, nil)
 	journalSizeDesc   = prometheus.NewDesc("troupe_journal_size_bytes", "Size of the journal's files.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (d diskCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, desc := range []*prometheus.Desc{commitsDesc, roundDesc, syncDesc, syncBytesDesc, syncFilesDesc, failuresDesc, journalErrDesc, checkpointsDesc, journalUsedDesc, journalSizeDesc,
-		compactPassesDesc, compactFailedDesc, compactReadDesc, compactWriteDesc, compactFreedDesc, compactLastDesc, compactTookDesc, dirtiestDesc, uncleanableDesc} {
+		compactPassesDesc, compactFailedDesc, compactReadDesc, compactWriteDesc, compactFreedDesc,
+		compactLastDesc, compactTookDesc, dirtiestDesc, uncleanableDesc, saturatedDesc, topicShareDesc} {
 		to <- desc
 	}
 }
@@ -63,9 +70,25 @@ func (d diskCollector) Collect(to chan<- prometheus.Metric) {
 	to <- prometheus.MustNewConstMetric(journalUsedDesc, prometheus.GaugeValue, float64(s.JournalUsed))
 	to <- prometheus.MustNewConstMetric(journalSizeDesc, prometheus.GaugeValue, float64(s.JournalSize))
 	d.compactions(&s.Compactions, to)
+	d.budgets(&s.Usage, to)
 	to <- histogram(roundDesc, s.RoundLatency)
 	to <- histogram(syncDesc, s.Direct.Latency, "direct")
 	to <- histogram(syncDesc, s.Journal.Latency, "journal")
+}
+
+// budgets collects which of the disk's budgets is used up.
+func (d diskCollector) budgets(u *plan.Usage, to chan<- prometheus.Metric) {
+	for limit, name := range budgetNames {
+		seconds := u.Saturated[limit].Seconds()
+		to <- prometheus.MustNewConstMetric(saturatedDesc, prometheus.CounterValue, seconds, string(name))
+	}
+	img, _ := d.published.Published(message.BrokerAt(d.node)).(*image.Image)
+	if s := diskSaturation(u.Last, img, time.Now()); s != nil {
+		for _, t := range s.Topics {
+			to <- prometheus.MustNewConstMetric(topicShareDesc, prometheus.GaugeValue, t.Share,
+				string(s.Budget), t.Topic)
+		}
+	}
 }
 
 // compactions collects the statistics of compaction.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -113,6 +114,11 @@ func (r *reporter) disk(visible kafka.Visible) vitals.Disk {
 		d.FailedSyncs = int64(s.SyncFailures + s.JournalErrors)
 		d.Failed = s.ActorFailed
 		d.Uncleanable = s.Compactions.Uncleanable
+		d.Saturation = diskSaturation(s.Usage.Last, n.currentImage(), time.Now())
+	}
+	if s := d.Saturation; s != nil {
+		isHidden := func(t vitals.TopicShare) bool { return !visible(kmsg.ACLResourceTypeTopic, t.Topic) }
+		s.Topics = slices.DeleteFunc(s.Topics, isHidden)
 	}
 	if !d.Failed {
 		if round, ok := ask(n.stage, at, &message.DescribeSync{}, syncQueryTimeout).(*message.SyncDescribed); ok {

@@ -18,6 +18,11 @@ const (
 	// slowMedian counts only for slowCount syncs or more.
 	slowMedian = 100 * time.Millisecond
 	slowCount  = 100
+	// saturatedWait is the wait from which a disk at its limit is a finding.
+	saturatedWait = 100 * time.Millisecond
+	// fullOperationBytes is the mean size from which operations are too large to be the limit. A node
+	// cannot always tell the two limits apart below it.
+	fullOperationBytes = 192 << 10
 	// fullBytes is the free space below which a disk is full, as it is for a node. Not every node
 	// reports that.
 	fullBytes = 1 << 20
@@ -86,7 +91,7 @@ func (f *clusterFacts) checkDisks() (findings []Finding) {
 		if len(shortage) == 0 || isOutOfInodes(n.disk()) {
 			shortage = f.checkInodes(m.ID, n.disk())
 		}
-		findings = slices.Concat(findings, f.checkSyncs(m.ID, n.disk()), shortage)
+		findings = slices.Concat(findings, f.checkSyncs(m.ID, n.disk()), checkSaturation(m.ID, n.disk()), shortage)
 	}
 	return findings
 }
@@ -136,6 +141,33 @@ func (f *clusterFacts) checkSyncs(id int32, d vitals.Disk) []Finding {
 		found = f.withConsequences(found)
 	}
 	return []Finding{f.withDrain(found)}
+}
+
+// checkSaturation finds a disk that has used up a budget, and the topics that use it.
+func checkSaturation(id int32, d vitals.Disk) []Finding {
+	s := d.Saturation
+	if s == nil || s.Wait < saturatedWait {
+		return nil
+	}
+	found := Finding{Kind: FindingDiskSaturated, Severity: SeverityWarning, Nodes: []int32{id},
+		Summary: fmt.Sprintf("The disk of node %d is at its limit of %s a second, and writes wait %s for it.",
+			id, s.Budget, text.Duration(s.Wait)),
+		Evidence: []string{fmt.Sprintf("The node writes %s a second, in about %s.",
+			text.Bytes(s.Bytes), text.Plural(int(s.Operations), "operation"))},
+		Remedy: "Raise the throughput of the volume with " + d.Path + ", or add nodes. Or have producers compress, or set quotas."}
+	if s.Budget == vitals.OperationsBudget {
+		found.Remedy = "Raise the IOPS of the volume with " + d.Path + ", or add nodes. Or have producers send larger batches."
+	}
+	if s.Budget == vitals.BytesBudget && s.Bytes < s.Operations*fullOperationBytes {
+		found.Evidence = append(found.Evidence,
+			"Operations of this size can use up the IOPS too: compare both figures with the volume's limits.")
+	}
+	for _, t := range s.Topics {
+		found.Topics = append(found.Topics, t.Topic)
+		found.Evidence = append(found.Evidence,
+			fmt.Sprintf("Topic %s uses %.0f %% of the %s.", t.Topic, 100*t.Share, s.Budget))
+	}
+	return []Finding{found}
 }
 
 // checkDamage finds damaged logs, and records that replicas have given up.

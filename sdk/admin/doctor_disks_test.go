@@ -11,6 +11,12 @@ func TestDiagnoseDisks(t *testing.T) {
 	syncs := func(count int64, median, mean time.Duration) vitals.Syncs {
 		return vitals.Syncs{Count: count, P50: median, Mean: mean}
 	}
+	saturated := func(budget vitals.Budget, wait time.Duration) func(*clusterFacts, *NodeVitals) {
+		return func(_ *clusterFacts, v *NodeVitals) {
+			v.Disk.Saturation = &vitals.Saturation{Budget: budget, Bytes: 120 << 20, Operations: 600, Wait: wait,
+				Topics: []vitals.TopicShare{{Topic: "orders", Share: 0.9}}}
+		}
+	}
 	const ms = time.Millisecond
 	runDiagnosisCases(t, []diagnosisCase{
 		{"full", func(f *clusterFacts, v *NodeVitals) {
@@ -48,6 +54,14 @@ func TestDiagnoseDisks(t *testing.T) {
 			v.Disk.Syncing = time.Minute
 			f.setTestISR(2, 3)
 		}, "critical slow-disk", "hangs"},
+		{"out of bytes", saturated(vitals.BytesBudget, 300*ms), "warning disk-saturated",
+			"Topic orders uses 90 % of the bytes."},
+		{"out of operations", saturated(vitals.OperationsBudget, 300*ms), "warning disk-saturated", "Raise the IOPS"},
+		{"near both limits", func(f *clusterFacts, v *NodeVitals) {
+			saturated(vitals.BytesBudget, 300*ms)(f, v)
+			v.Disk.Saturation.Operations = 900
+		}, "warning disk-saturated", "can use up the IOPS too"},
+		{"at its limit, and keeping up", saturated(vitals.OperationsBudget, 40*ms), "", ""},
 		{"damage", func(_ *clusterFacts, v *NodeVitals) {
 			v.Disk.DamagedRanges = 2
 			v.Disk.Damaged = []string{"orders/1"}

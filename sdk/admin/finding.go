@@ -99,6 +99,7 @@ const (
 	FindingUnfinishedRestore  FindingKind = "unfinished-restore"
 	FindingOldBackup          FindingKind = "old-backup"
 	FindingSlowDisk           FindingKind = "slow-disk"
+	FindingDiskSaturated      FindingKind = "disk-saturated"
 	FindingCertificate        FindingKind = "certificate"
 	FindingHangingTransaction FindingKind = "hanging-transaction"
 	FindingBlockedRebalance   FindingKind = "blocked-rebalance"
@@ -169,7 +170,8 @@ func sortByHarm(findings []Finding) {
 		FindingNodeCutOff, FindingLinkDown, FindingLinkCongested, FindingNATSRouteDown, FindingSharedAddress,
 		FindingNodeDown, FindingNodeSilent, FindingNoReport, FindingNodeOnProbation, FindingNoLeader,
 		FindingBelowMinISR, FindingBelowMinRacks, FindingStoreMismatch, FindingStoreLost, FindingDamagedObject, FindingStoreDown, FindingUploadsBehind,
-		FindingDamagedLog, FindingSlowDisk, FindingCertificate, FindingHangingTransaction, FindingBlockedRebalance, FindingStuckConsumer,
+		FindingDamagedLog, FindingSlowDisk, FindingDiskSaturated, FindingCertificate,
+		FindingHangingTransaction, FindingBlockedRebalance, FindingStuckConsumer,
 		FindingStateTopicExpires, FindingExpiredOnArrival, FindingUnreadRecords, FindingGrowingLag,
 		FindingTooManyProducers, FindingTooManyGroups, FindingTooManyTransactionalIDs,
 		FindingQueueLosesRecords, FindingQueueBacklog, FindingDeadLettersFail, FindingQueueIndexFull, FindingQueueRetention,

@@ -7,6 +7,7 @@ var runbooks = map[FindingKind]string{
 	FindingDiskFull:                "disk-full",
 	FindingDiskFilling:             "disk-filling",
 	FindingSlowDisk:                "slow-or-hanging-disk",
+	FindingDiskSaturated:           "disk-at-its-limit",
 	FindingDiskFailed:              "failed-disk",
 	FindingNodeDown:                "node-down",
 	FindingNodeCutOff:              "cut-off-node",

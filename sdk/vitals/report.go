@@ -64,6 +64,8 @@ type Disk struct {
 	Syncs       Syncs `json:"syncs"`
 	// Syncing is for how long the oldest unfinished sync or write has run; 0: there is none.
 	Syncing time.Duration `json:"syncing"`
+	// Saturation is nil unless the disk is at its limit.
+	Saturation *Saturation `json:"saturation,omitempty"`
 	// FailedSyncs counts failed syncs of logs, and failed writes of the journal.
 	FailedSyncs int64 `json:"failed_syncs"`
 	// Failed is set if nothing more is made durable until the node restarts.

@@ -66,7 +66,7 @@ func signsOf(nodes []admin.NodeVitals) string {
 		n, d := &nodes[i], &nodes[i].Disk
 		fmt.Fprintln(&signs, n.ID, n.Err != nil, n.Fenced, n.Started.Unix(), n.Unready != "", n.ReadyNote != "", d.Full,
 			max(d.Syncing, d.RecentSyncs.P50) > slowSync, d.DamagedRanges > 0, d.SetAsideRecords > 0, len(n.Restoring) > 0)
-		fmt.Fprintln(&signs, len(n.Probations), len(n.SharedAddresses))
+		fmt.Fprintln(&signs, len(n.Probations), len(n.SharedAddresses), d.Saturation != nil)
 		if s := n.Store; s != nil {
 			fmt.Fprintln(&signs, admin.StoreTrouble(s), s.DamagedRanges > 0)
 		}

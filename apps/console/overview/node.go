@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -130,7 +131,11 @@ func nodeNumbers(v *admin.NodeVitals) web.Stats {
 	case d.Syncs.Count > 0:
 		syncs = web.Stat{Label: syncs.Label, Value: text.Duration(d.Syncs.P50), Note: "p99 " + text.Duration(d.Syncs.P99)}
 	}
-	stats = append(stats, syncs, web.Stat{Label: "CPU", Value: percent(p.CPU / float64(max(p.Cores, 1))),
+	stats = append(stats, syncs)
+	if s := d.Saturation; s != nil {
+		stats = append(stats, saturationStat(s))
+	}
+	stats = append(stats, web.Stat{Label: "CPU", Value: percent(p.CPU / float64(max(p.Cores, 1))),
 		Note: "of " + text.Plural(p.Cores, "core")})
 	if p.Memory > 0 {
 		stats = append(stats, web.Stat{Label: "Memory", Value: text.Bytes(p.Memory), Note: "resident"})
@@ -140,6 +145,20 @@ func nodeNumbers(v *admin.NodeVitals) web.Stats {
 		stats = append(stats, web.Stat{Label: "Open files", Value: text.Count(p.Descriptors), Note: "of " + text.Count(p.DescriptorsMax)})
 	}
 	return stats
+}
+
+// saturationStat shows the budget that the disk has used up, and the topics that use it.
+func saturationStat(s *vitals.Saturation) web.Stat {
+	stat := web.Stat{Label: "Disk at its limit", Value: text.Bytes(s.Bytes) + "/s", Tone: web.Warning}
+	if s.Budget == vitals.OperationsBudget {
+		stat.Value = text.Count(int(s.Operations)) + " IOPS"
+	}
+	var users []string
+	for _, t := range s.Topics {
+		users = append(users, t.Topic+" "+percent(t.Share))
+	}
+	stat.Note = strings.Join(users, ", ")
+	return stat
 }
 
 func nodeFacts(n node) web.Facts {

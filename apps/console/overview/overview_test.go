@@ -17,3 +17,11 @@ func TestReservedSpaceIsNotUsed(t *testing.T) {
 		}
 	}
 }
+
+func TestASaturatedDiskShowsItsBudgetAndTopics(t *testing.T) {
+	s := saturationStat(&vitals.Saturation{Budget: vitals.OperationsBudget, Operations: 480,
+		Topics: []vitals.TopicShare{{Topic: "orders", Share: 0.7}, {Topic: "clicks", Share: 0.3}}})
+	if s.Value != "480 IOPS" || s.Note != "orders 70 %, clicks 30 %" {
+		t.Errorf("%+v", s)
+	}
+}
