@@ -76,6 +76,9 @@ const (
 	reachedShare, nearShare, lostShare = 0.92, 0.8, 0.75
 	// directQueueTime is how long the operations of all waiting direct syncs may take.
 	directQueueTime = 100 * time.Millisecond
+	// fastUnits is the limit of bytes, in units, from which the journal has no allowance. On such a
+	// disk, syncs of many small appends cost more CPU time than the second write costs disk time.
+	fastUnits = 1024
 	// allowanceTime is for how long the journal may save up its allowance.
 	allowanceTime = 100 * time.Millisecond
 	// overheadShare divides the unit, for the bytes that a sync adds to a small write: the rest of
@@ -134,7 +137,8 @@ func (b *budget) isQueueFull(syncs int) bool {
 
 // hasAllowance reports whether the journal may take more bytes, and notes a refusal.
 func (b *budget) hasAllowance() bool {
-	ok := b.limits.Bytes == 0 || b.allowance > 0
+	isFast := b.limits.Bytes == 0 || b.limits.Bytes >= float64(fastUnits*b.unit)
+	ok := isFast || b.allowance > 0
 	b.period.hasRefused = b.period.hasRefused || !ok
 	return ok
 }
