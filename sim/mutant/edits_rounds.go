@@ -16,9 +16,11 @@ func (s *directRounds) isSyncing(p *partitionState) bool {
 
 func (d *Disk) overtake(p *partitionState) {
 	for _, r := range d.direct.running {
-		r.partitions = slices.DeleteFunc(r.partitions, func(other *partitionState) bool { return other == p })
+		if i := slices.Index(r.partitions, p); i >= 0 {
+			r.partitions = slices.Delete(r.partitions, i, i+1)
+			r.overtaken++
+		}
 	}
-	d.direct.partitions--
 	for i, m := range p.commits[:p.taken] {
 		p.commits[i] = &message.Commit{Partition: m.Partition, Incarnation: m.Incarnation, LogEnd: m.LogEnd}
 	}
@@ -29,6 +31,13 @@ func (d *Disk) overtake(p *partitionState) {
 
 type fileSet struct {
 `},
+	// An overtaken partition counts as being synced until its round ends, so it takes the journal.
+	{"actors/disk/direct.go", `type directRound struct {`, `
+type directRound struct {
+	overtaken int
+`},
+	{"actors/disk/direct.go", `d.direct.partitions -= len(r.partitions)`,
+		`d.direct.partitions -= len(r.partitions) + r.overtaken`},
 	{"actors/disk/direct.go", `p.err = r.files.joinErrors(p.roundFiles, m.errs)`, `
 p.err = r.files.joinErrors(p.roundFiles, m.errs)
 for planted.Is("sync-covers-later") && p.taken < len(p.commits) {
