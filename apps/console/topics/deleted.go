@@ -26,7 +26,7 @@ func deletedPage(r *web.Request) (*web.Page, error) {
 	type row = admin.DeletedTopic
 	table := web.NewTable(r, "deleted", all, []web.Column[row]{
 		{Name: "Name", Cell: func(t row) web.Cell { return web.Name(t.Name, "") }},
-		{Name: "Records", Label: offsetsLabel, Numeric: true, Cell: func(t row) web.Cell {
+		{Name: "Records", Label: "Records (at most)", Numeric: true, Cell: func(t row) web.Cell {
 			return known(t.Records, web.Count)
 		}},
 		{Name: "Size", Numeric: true, Minor: true, Cell: func(t row) web.Cell { return known(t.Bytes, web.Bytes) }},
@@ -112,7 +112,8 @@ func planPurge(r *web.Request) (*web.Change, error) {
 
 func deletedFacts(t admin.DeletedTopic) web.Facts {
 	return web.Facts{Items: []web.Fact{{Label: "Partitions", Value: web.Count(t.Partitions)},
-		{Label: offsetsLabel, Value: known(t.Records, web.Count)}, {Label: "Size", Value: known(t.Bytes, web.Bytes)},
+		{Label: "Records (at most)", Value: known(t.Records, web.Count)},
+		{Label: "Size", Value: known(t.Bytes, web.Bytes)},
 		{Label: "Deleted", Value: web.Time(t.DeletedAt)}}}
 }
 

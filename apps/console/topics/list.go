@@ -124,7 +124,7 @@ func listColumns(trends *admin.Trends, slowest map[string]*admin.Group) []web.Co
 			return web.Count(len(t.Logs))
 		}},
 		{Name: "Replicas", Numeric: true, Minor: true, Cell: replicas},
-		{Name: "Records", Label: offsetsLabel, Numeric: true, Minor: true, Cell: records},
+		{Name: "Records", Label: "Records (at most)", Numeric: true, Minor: true, Cell: records},
 		{Name: "Size", Numeric: true, Minor: true, Cell: size},
 		{Name: "Records in", Numeric: true, Minor: true, Cell: func(t *admin.Topic) web.Cell {
 			if trends == nil {

@@ -50,9 +50,8 @@ func overviewPage(r *web.Request) (*web.Page, error) {
 	return page, nil
 }
 
-// Numbers of records are differences of offsets, which commit markers and compacted records have
-// too. offsetsNote marks that in a tile, and offsetsLabel in a table.
-const offsetsNote, offsetsLabel = "at most: counted by offsets", "Records (at most)"
+// offsetsNote marks a number of records. Commit markers and compacted records have offsets too.
+const offsetsNote = "at most: counted by offsets"
 
 func (t topic) stats() web.Stats {
 	stats := web.Stats{lag.Stat("Records", records(t.Topic), offsetsNote)}

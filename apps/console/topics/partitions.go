@@ -34,7 +34,7 @@ func partitionsPage(r *web.Request) (*web.Page, error) {
 			Cell: func(l *admin.Log) web.Cell { return known(l.Start, web.Count) }},
 		{Name: "End offset", Numeric: true, Minor: true,
 			Cell: func(l *admin.Log) web.Cell { return known(l.End, web.Count) }},
-		{Name: "Records", Label: offsetsLabel, Numeric: true, Cell: func(l *admin.Log) web.Cell {
+		{Name: "Records", Label: "Records (at most)", Numeric: true, Cell: func(l *admin.Log) web.Cell {
 			return known(l.Records(), web.Count)
 		}},
 		{Name: "Size", Numeric: true, Minor: true, Cell: func(l *admin.Log) web.Cell {
