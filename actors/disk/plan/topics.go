@@ -34,7 +34,7 @@ func (t *topicLoads) add(topic message.TopicID, l Load) {
 	t.list[i].Add(l)
 }
 
-// topicUse tells quiet topics from busy ones.
+// topicUse separates quiet topics from busy ones.
 type topicUse struct {
 	// topicLoads covers the running period.
 	topicLoads
