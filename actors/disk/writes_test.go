@@ -56,13 +56,17 @@ func TestASyncWaitsForTheWriteback(t *testing.T) {
 func TestWritebacksDoNotStarveACheckpoint(t *testing.T) {
 	n := startWithSlow(t, "log0", 0)
 	// With tails, small batches keep to the journal.
-	n.stage.Actor(diskAddress).(*Disk).sweeper.tails = new(vfs.Tails)
+	d := n.stage.Actor(diskAddress).(*Disk)
+	d.sweeper.tails = new(vfs.Tails)
 	for range 1500 {
 		n.commit(0, 10<<10)
 		n.run(200 * time.Millisecond)
 	}
-	if r := n.ask(&message.Recover{Partition: id(0)}).(*message.Recovered); r.RecoveryPoint == 0 {
-		t.Error("no checkpoint has synced the log")
+	// A direct round would move the recovery point too.
+	r := n.ask(&message.Recover{Partition: id(0)}).(*message.Recovered)
+	if r.RecoveryPoint == 0 || d.stats.Direct.Rounds > 0 {
+		t.Errorf("no checkpoint has synced the log in time: it is synced up to %d, by %d direct rounds",
+			r.RecoveryPoint, d.stats.Direct.Rounds)
 	}
 }
 
