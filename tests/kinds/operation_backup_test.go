@@ -19,6 +19,10 @@ func (r *run) backUpAndRestore() {
 		r.t.Error(err)
 	}
 	restored := startCluster(r.t, old.version)
-	restored.expect("restore", backups)
+	restore := []string{"restore", backups}
+	if old.program == thisProgram(r.t) { // a pause of the retention would outlast the test
+		restore = append(restore, "--allow-expiry")
+	}
+	restored.expect(restore...)
 	r.resumeAfter(lost, restored)
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 func (r *run) addPartitions() {
@@ -77,8 +78,10 @@ func (r *run) undelete() {
 		r.primary.troupe(append([]string{"topic", verb}, names...)...)
 	}
 	r.restartNodes()
+	// Retention must go on after its pause, which by default would outlast the test.
+	pause := "retention.paused.until=" + time.Now().Add(5*time.Second).Format(time.RFC3339)
 	for _, t := range topics {
-		r.primary.troupe("topic", "undelete", t.Name, "--id", t.ID)
+		r.primary.troupe("topic", "undelete", t.Name, "--id", t.ID, "--config", pause)
 	}
 	r.startClients()
 }
