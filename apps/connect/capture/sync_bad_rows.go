@@ -22,6 +22,9 @@ import (
 // The pause before a held table is read again doubles between these.
 const holdMin, holdMax = 2 * time.Second, 5 * time.Minute
 
+// restMax bounds the longer pause after a long reading, so that a repaired table returns soon.
+const restMax = time.Hour
+
 // hold shows a table as stopped from a failed reading until a whole reading is committed.
 // Without it, the status would look healthy during each further attempt.
 type hold struct {
@@ -110,7 +113,7 @@ func (s *Sync) Hold(t *SyncedTable, cause string) {
 	s.holdTable(t, cause, t.Phase == tablestatus.Reading)
 }
 
-// holdTable stops a table. Its failed readings then take a tenth of the time at most.
+// holdTable stops a table for nine times as long as its failed reading took, up to restMax.
 func (s *Sync) holdTable(t *SyncedTable, cause string, hasRead bool) {
 	now := time.Now()
 	h := cmp.Or(s.holdOf(t), &hold{})
@@ -119,7 +122,8 @@ func (s *Sync) holdTable(t *SyncedTable, cause string, hasRead bool) {
 	h.retryAt = now.Add(h.pause)
 	if hasRead {
 		t.pace.endedAt = now // it also spaces the attempts that a source begins earlier
-		h.retryAt = now.Add(max(h.pause, 9*now.Sub(cmp.Or(t.pace.beganAt, now))))
+		took := now.Sub(cmp.Or(t.pace.beganAt, now))
+		h.retryAt = now.Add(max(h.pause, min(9*took, restMax)))
 	}
 	if s.requests.holds == nil {
 		s.requests.holds = map[*SyncedTable]*hold{}

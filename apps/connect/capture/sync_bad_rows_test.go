@@ -145,6 +145,23 @@ func TestOnlyAFailedReadingLengthensAHold(t *testing.T) {
 	})
 }
 
+func TestALongReadingHoldsItsTableForAnHour(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBadRows(t)
+		b.sync.Begin(b.synced, &tablesync.Shape{}, 0)
+		time.Sleep(5 * time.Hour)
+		b.sync.Hold(b.synced, "a chunk has failed")
+		b.expect(time.Hour-1, tablestatus.Stopped, "has failed")
+		if !b.sync.IsHeld(b.synced) {
+			t.Fatal("the retry comes within an hour")
+		}
+		b.expect(1, tablestatus.Stopped, "has failed")
+		time.Sleep(holdMin)
+		b.read("a")
+		b.expect(0, tablestatus.Following, "")
+	})
+}
+
 func TestABadChangeOnlyBeginsAGeneration(t *testing.T) {
 	for _, bad := range []string{"L", "U"} {
 		b := newBadRows(t)
