@@ -2,7 +2,6 @@ package node
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/format/properties"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 // Sources are the sources of a configuration, the weakest first.
@@ -195,25 +195,24 @@ func readYAML(content []byte) ([]assignment, error) {
 		if len(bytes.TrimSpace(content)) == 0 {
 			return nil, nil
 		}
-		return nil, cmp.Or(findNoBreakSpace(content), err)
+		return nil, explainYAML(content, err)
 	}
 	if len(root.Content) == 0 {
 		return nil, nil
 	}
 	all, err := flatten(nil, "", root.Content[0])
 	if err != nil {
-		return nil, cmp.Or(findNoBreakSpace(content), err)
+		return nil, explainYAML(content, err)
 	}
 	return all, nil
 }
 
-// findNoBreakSpace explains a file that cannot be parsed, if it has this blank from a web page.
-func findNoBreakSpace(content []byte) error {
-	before, _, has := bytes.Cut(content, []byte("\u00a0"))
-	if !has {
-		return nil
+// explainYAML names a no-break space in place of the error that it has probably caused.
+func explainYAML(content []byte, err error) error {
+	if line := text.NoBreakLine(string(content)); line > 0 {
+		return lineErrorf(line, text.NoBreakAdvice)
 	}
-	return lineErrorf(1+bytes.Count(before, []byte("\n")), "there is a no-break space: write an ordinary one")
+	return err
 }
 
 func flatten(all []assignment, prefix string, n *yaml.Node) ([]assignment, error) {

@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/troupe-broker/troupe/apps/connect/definition"
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 const unrendered = "this is an unrendered template: render it first, such as with 'helm template' or envsubst"
@@ -24,9 +25,6 @@ func pattern(expression string) func() *regexp.Regexp {
 
 // templateAction matches a line with an action of Helm or Jinja outside of quotes and comments.
 var templateAction = pattern(`(?m)^[^#"'\n]*\{[{%]`)
-
-// noBreakSpace matches a line that has one outside of quotes and comments.
-var noBreakSpace = pattern(`(?m)^[^#"'\n]*\x{a0}`)
 
 // parse returns the documents of a text, without aliases. After an error, it returns those before
 // it. The error begins with "line N: ".
@@ -109,7 +107,7 @@ func explain(content string, linesRead int, err error) error {
 	}
 	start := firstLines(content, line)
 	faulty := start[len(firstLines(content, line-1)):]
-	switch action, noBreak := templateAction().FindStringIndex(start), noBreakSpace().FindStringIndex(start); {
+	switch action, noBreak := templateAction().FindStringIndex(start), text.NoBreakLine(start); {
 	case action != nil:
 		line, message = 1+strings.Count(content[:action[0]], "\n"), unrendered
 	case strings.Contains(content, "\n<<<<<<< "):
@@ -120,8 +118,8 @@ func explain(content string, linesRead int, err error) error {
 		message = "YAML is indented with spaces, not tabs"
 	case strings.HasPrefix(faulty, "```"):
 		message = "this is a code fence of Markdown: remove it"
-	case noBreak != nil:
-		line, message = 1+strings.Count(content[:noBreak[0]], "\n"), "there is a no-break space: write an ordinary one"
+	case noBreak > 0:
+		line, message = noBreak, text.NoBreakAdvice
 	default:
 		message = "this is not valid YAML (" + message + "): check the indentation and the quotes"
 	}

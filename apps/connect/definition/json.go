@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 // AbsentTag marks the node of JSON's null, which sets nothing.
@@ -48,7 +50,7 @@ func checkJSON(content string) error {
 		if rest := content[end:]; strings.IndexAny(rest, "'“”„‘’") == 0 {
 			err = errors.New(`JSON has straight double quotes (") around names and texts`)
 		} else if strings.HasPrefix(rest, "\u00a0") {
-			err = errors.New("there is a no-break space: write an ordinary one")
+			err = errors.New(text.NoBreakAdvice)
 		}
 		return fmt.Errorf("line %d: it is not JSON: %w", 1+strings.Count(content[:end], "\n"), err)
 	}

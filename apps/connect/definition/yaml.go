@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 func parseYAML(content string) (documents []*yaml.Node, err error) {
@@ -28,11 +30,11 @@ func parseYAML(content string) (documents []*yaml.Node, err error) {
 
 // explainYAML adds the likely cause to a message of the parser.
 func explainYAML(content, message string) error {
-	switch before, _, hasNoBreak := strings.Cut(content, "\u00a0"); {
+	switch noBreak := text.NoBreakLine(content); {
 	case strings.Contains(message, "unknown anchor"): // its name can be a password
 		return errors.New("a value begins with * and is no alias: put it in quotes")
-	case hasNoBreak:
-		return fmt.Errorf("%s (line %d has a no-break space)", message, 1+strings.Count(before, "\n"))
+	case noBreak > 0:
+		return fmt.Errorf("%s (line %d has a no-break space)", message, noBreak)
 	case strings.Contains(content, "\n\t"):
 		return fmt.Errorf("%s (YAML is indented with blanks, not tabs)", message)
 	}
