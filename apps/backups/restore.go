@@ -240,8 +240,9 @@ func (r *restoration) begin(ctx context.Context, targets []*target, validateOnly
 // finish opens the topics that are not damaged.
 func (r *restoration) finish(ctx context.Context, targets []*target) error {
 	for _, t := range targets {
-		if t.pause > 0 { // it begins now, since the copy may have taken longer
-			t.Configs[protocol.RetentionPausedUntil] = protocol.PauseEnd(time.Now().Add(t.pause))
+		pause := time.Duration(r.result.Topics[t.row].RetentionPauseMillis) * time.Millisecond
+		if pause > 0 { // it begins now, since the copy may have taken longer
+			t.Configs[protocol.RetentionPausedUntil] = protocol.PauseEnd(time.Now().Add(pause))
 		}
 	}
 	err := r.decide(ctx, targets, func(all *restoring.Topics) restoring.Query { return restoring.Query{Finish: all} })

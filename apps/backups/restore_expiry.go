@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/backup"
@@ -16,8 +17,6 @@ import (
 type expiry struct {
 	// pause is 0 unless records would expire before its end.
 	pause time.Duration
-	// isImmediate is set if some would expire at once without the pause.
-	isImmediate bool
 	// byAge has a clause for each limit of age that records have passed.
 	byAge []string
 	// warnings are about the limits that no pause holds.
@@ -32,18 +31,18 @@ func (r *restoration) planExpiry(targets []*target, all []contents, defaults bac
 	var doomed []string
 	for i, t := range targets {
 		e := expiryOf(t.Name, t.Configs, defaults, all[i])
+		row := &r.result.Topics[t.row]
 		switch {
 		case e.pause == 0, !mayPause:
 		case r.clusterLevel() >= message.Level7:
-			t.pause = e.pause
-			r.result.Topics[t.row].RetentionPauseMillis = e.pause.Milliseconds()
-		case e.isImmediate:
+			row.RetentionPauseMillis = e.pause.Milliseconds()
+		case len(e.byAge) > 0:
 			doomed = append(doomed, t.Name)
 		}
 		for _, clause := range e.byAge {
-			if t.pause > 0 {
+			if row.RetentionPauseMillis > 0 {
 				r.warnf("%s; that begins %s after the restore. To keep them, set retention.ms=-1 or a stream's "+
-					"max_age=0 before then", clause, text.MillisInWords(t.pause.Milliseconds()))
+					"max_age=0 before then", clause, text.MillisInWords(row.RetentionPauseMillis))
 			} else {
 				r.warnf("%s%s", clause, keepingAdvice("retention.ms"))
 			}
@@ -57,17 +56,17 @@ func (r *restoration) planExpiry(targets []*target, all []contents, defaults bac
 	return nil
 }
 
-func keepingAdvice(setting string) string {
-	return ": to keep them, restore it with --config " + setting + "=-1, after deleting it if it exists"
+func keepingAdvice(limit string) string {
+	return ": to keep them, restore it with --config " + limit + "=-1, after deleting it if it exists"
 }
 
 func expiryOf(topic string, configs map[string]string, defaults backup.Retention, c contents) (e expiry) {
 	if c.bytes == 0 {
 		return e
 	}
-	stream := streamOf(configs)
+	stream, isBucket := streamOf(configs), setting.IsBucket(topic, configs["nats.subjects"])
 	if stream.MaxAge > 0 {
-		e.addAge(topic, "max_age", stream.MaxAge.Milliseconds(), c)
+		e.addAge(topic, isBucket, "max_age", stream.MaxAge.Milliseconds(), c)
 	}
 	if stream.AllowsTTL {
 		e.warnings = append(e.warnings, fmt.Sprintf("the stream %s deletes the messages whose own TTL has passed: "+
@@ -77,7 +76,7 @@ func expiryOf(topic string, configs map[string]string, defaults backup.Retention
 		return e
 	}
 	if millis := limitOf(configs, "retention.ms", defaults.Millis); millis >= 0 {
-		e.addAge(topic, "retention", millis, c)
+		e.addAge(topic, isBucket, "retention", millis, c)
 	}
 	if bytes := limitOf(configs, "retention.bytes", defaults.Bytes); bytes >= 0 && c.bytes > bytes {
 		e.warnings = append(e.warnings, topic+" has more than its retention.bytes, and can delete its oldest records"+
@@ -86,8 +85,8 @@ func expiryOf(topic string, configs map[string]string, defaults backup.Retention
 	return e
 }
 
-func (e *expiry) addAge(topic, limit string, millis int64, c contents) {
-	pause, oldest := protocol.RetentionPause(topic, millis), max(c.age, c.oldest)
+func (e *expiry) addAge(topic string, isBucket bool, limit string, millis int64, c contents) {
+	pause, oldest := protocol.RetentionPause(topic, isBucket, millis), max(c.age, c.oldest)
 	if (oldest + pause).Milliseconds() <= millis {
 		return
 	}
@@ -95,7 +94,6 @@ func (e *expiry) addAge(topic, limit string, millis int64, c contents) {
 	if oldest.Milliseconds() <= millis {
 		return
 	}
-	e.isImmediate = true
 	clause := "some records are older than the %s of %s, which deletes them"
 	if c.age.Milliseconds() > millis {
 		clause = "the backup is older than the %s of %s, which deletes its records"

@@ -14,6 +14,7 @@ func TestOldRecordsGetAPauseOrStopTheRestore(t *testing.T) {
 	const day = 24 * time.Hour
 	for _, c := range []struct {
 		topic, retention string
+		subjects         string
 		oldest           time.Duration
 		level            message.Level
 		allows           bool
@@ -31,18 +32,21 @@ func TestOldRecordsGetAPauseOrStopTheRestore(t *testing.T) {
 		{topic: "t", retention: "1000", oldest: day, level: 7, pause: 10 * time.Minute},
 		{topic: "t", retention: "9223372036854775807", oldest: day, level: 7},
 		{topic: "t", retention: "-1", oldest: 9 * day, level: 6},
-		{topic: "KV_locks", oldest: 9 * day, level: 7},
-		{topic: "KV_locks", oldest: 9 * day, level: 6},
+		{topic: "KV_locks", subjects: "$KV.locks.>", oldest: 9 * day, level: 7},
+		{topic: "KV_locks", subjects: "$KV.locks.>", oldest: 9 * day, level: 6},
+		{topic: "KV_orders", oldest: 9 * day, level: 7, pause: day},
+		{topic: "OBJ_files", subjects: "$O.files.C.>", oldest: 9 * day, level: 7, pause: day},
 	} {
 		r := &restoration{RestoreOptions: RestoreOptions{AllowExpiry: c.allows},
 			cluster: &restoring.Cluster{Level: c.level}, result: Restored{Topics: []RestoredTopic{{}}}}
 		topic := &target{}
 		topic.Name = c.topic
-		topic.Configs = map[string]string{"retention.ms": c.retention}
+		topic.Configs = map[string]string{"retention.ms": c.retention, "nats.subjects": c.subjects}
 		err := r.planExpiry([]*target{topic}, []contents{{oldest: c.oldest, bytes: 1}},
 			backup.Retention{Millis: (7 * day).Milliseconds(), Bytes: -1, Policy: "delete"})
-		if topic.pause != c.pause || c.isRefused != (err != nil && strings.Contains(err.Error(), "--allow-expiry")) {
-			t.Errorf("%+v: the pause is %v, and the error %v", c, topic.pause, err)
+		pause := time.Duration(r.result.Topics[0].RetentionPauseMillis) * time.Millisecond
+		if pause != c.pause || c.isRefused != (err != nil && strings.Contains(err.Error(), "--allow-expiry")) {
+			t.Errorf("%+v: the pause is %v, and the error %v", c, pause, err)
 		}
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -29,8 +28,6 @@ var ErrRestored = errors.New("an earlier run has restored")
 type target struct {
 	restoring.Topic
 	saved *backup.Topic
-	// pause is how long retention waits after the topic has opened, or 0.
-	pause time.Duration
 	// row is its place in Restored.Topics.
 	row int
 	// filled counts its complete partitions.

@@ -68,11 +68,14 @@ func (u *topicUndeletion) parse(names []string) error {
 	return err
 }
 
+const staysDeleted = "it stays deleted: to keep all records, add --config retention.ms=-1, or else --yes"
+
 func (u *topicUndeletion) run(c *cobra.Command, a *admin.Client, names []string) error {
 	all := []admin.Undeleted{}
+	u.options.RefuseExpiry = !u.yes && !printsToTerminal(c)
 	err := reportEach(c, names, func(name string) error {
 		if !u.isConfirmed(c, a, name) {
-			return errors.New("it stays deleted: to keep all records, add --config retention.ms=-1, or else --yes")
+			return errors.New(staysDeleted)
 		}
 		back, err := a.UndeleteTopic(c.Context(), name, u.options)
 		if err != nil {
@@ -90,18 +93,14 @@ func (u *topicUndeletion) run(c *cobra.Command, a *admin.Client, names []string)
 	return err
 }
 
-// isConfirmed asks at a terminal if retention will delete records at once. Elsewhere it only stops
-// for records that expire by their age.
+// isConfirmed asks at a terminal if retention will delete records at once.
 func (u *topicUndeletion) isConfirmed(c *cobra.Command, a *admin.Client, name string) bool {
-	if u.yes || u.options.DryRun {
+	if u.yes || u.options.DryRun || !printsToTerminal(c) {
 		return true
 	}
 	options := u.options
 	options.DryRun = true
 	preview, _ := a.UndeleteTopic(c.Context(), name, options) // the undelete itself reports an error
-	if !printsToTerminal(c) {
-		return !preview.NeedsPause
-	}
 	return preview.Expired <= 0 || !preview.KeptUntil.IsZero() ||
 		confirmed(c, "On its return, "+preview.ExpiredText()+". Undelete "+name+"?")
 }
@@ -131,6 +130,8 @@ func explainDeletedError(name string, err error) error {
 	case errors.Is(err, admin.ErrNoDeletedTopic):
 		return fmt.Errorf("%w: see 'troupe topic list --deleted'. A topic is kept for deleted.topic.retention.ms, "+
 			"or until a disk runs short; after that, only a backup has it", err)
+	case errors.Is(err, admin.ErrWouldExpire):
+		return fmt.Errorf("%w, so %s", err, staysDeleted)
 	case errors.Is(err, admin.ErrGroupHasMembers):
 		return fmt.Errorf("%w, or use --force", err)
 	case errors.Is(err, kerr.TopicAlreadyExists):

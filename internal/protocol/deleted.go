@@ -85,6 +85,8 @@ type DeletedTopic struct {
 	// racks. Release 0.6 reports neither.
 	Alias    string            `json:"alias,omitempty"`
 	Settings map[string]string `json:"settings,omitempty"`
+	// IsBucket is set for a key-value bucket or an object store. Release 0.6 does not report it.
+	IsBucket bool `json:"is_bucket,omitempty"`
 }
 
 // DeletedLog is a partition of a deleted topic.

@@ -16,8 +16,10 @@ const retentionPauseMin, retentionPauseMax = 10 * time.Minute, 24 * time.Hour
 // a usual limit of age, so the topic grows to twice its size at most.
 //
 // It is 0 without a limit, and for a key-value bucket, whose expired locks must stay expired.
-func RetentionPause(topic string, limitMillis int64) time.Duration {
-	if limitMillis < 0 || strings.HasPrefix(topic, "KV_") {
+// isBucket is the result of setting.IsBucket, which includes object stores.
+func RetentionPause(topic string, isBucket bool, limitMillis int64) time.Duration {
+	isKeyValue := isBucket && strings.HasPrefix(topic, "KV_")
+	if limitMillis < 0 || isKeyValue {
 		return 0
 	}
 	return max(time.Duration(min(limitMillis, retentionPauseMax.Milliseconds()))*time.Millisecond, retentionPauseMin)

@@ -30,8 +30,9 @@ type DeletedTopic struct {
 	Records int64 `json:"records"`
 	Bytes   int64 `json:"bytes"`
 
-	leaders []int32
-	alias   string
+	leaders  []int32
+	alias    string
+	isBucket bool
 }
 
 // DeletedOptions are the options of [Client.DeletedTopics].
@@ -90,7 +91,7 @@ func (c *Client) DeletedTopics(ctx context.Context, options DeletedOptions) ([]D
 	for _, t := range reply.Topics {
 		all = append(all, DeletedTopic{Name: t.Name, ID: t.ID, Partitions: len(t.Leaders), DeletedAt: t.DeletedAt,
 			DeletedBy: t.DeletedBy, PurgeAt: now.Add(t.Left).Truncate(time.Second), Records: -1, Bytes: -1,
-			leaders: t.Leaders, alias: t.Alias})
+			leaders: t.Leaders, alias: t.Alias, isBucket: t.IsBucket})
 	}
 	if options.Sizes {
 		logs := measureDeleted(ctx, c, filter, all...)

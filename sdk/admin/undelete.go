@@ -15,6 +15,9 @@ import (
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
+// ErrWouldExpire is the refusal for [UndeleteOptions.RefuseExpiry].
+var ErrWouldExpire = errors.New("retention would delete old records at once")
+
 // UndeleteOptions are the options of [Client.UndeleteTopic].
 type UndeleteOptions struct {
 	// ID chooses among several deleted topics that had the name.
@@ -28,6 +31,9 @@ type UndeleteOptions struct {
 	SkipRules bool
 	// Force undeletes although running consumers may have positions in a later topic of that name.
 	Force bool
+	// RefuseExpiry returns [ErrWouldExpire] if records would expire at once by their age, because
+	// retention cannot pause below feature level 7.
+	RefuseExpiry bool
 	// DryRun only checks and reports.
 	DryRun bool
 }
@@ -41,9 +47,7 @@ type Undeleted struct {
 	Expired int64 `json:"expired_records"`
 	// KeptUntil is the end of the pause in which no record is deleted for its age; zero without one.
 	KeptUntil time.Time `json:"kept_until,omitzero"`
-	// NeedsPause is set if old records expire at once, because the cluster is below feature level 7.
-	NeedsPause bool     `json:"needs_pause,omitempty"`
-	Warnings   []string `json:"warnings"`
+	Warnings  []string  `json:"warnings"`
 }
 
 // ExpiredText returns a clause on what retention will delete; empty if that is nothing.
@@ -86,9 +90,15 @@ func (c *Client) UndeleteTopic(ctx context.Context, name string, options Undelet
 	if err != nil {
 		return Undeleted{}, err
 	}
-	u := Undeleted{Name: q.Name, Topic: t, Expired: countExpired(ctx, c, t, reply, 0)}
-	if err := u.planPause(ctx, c, &q, reply); err != nil {
+	u := Undeleted{Name: q.Name, Topic: t}
+	var byAge int64
+	u.Expired, byAge = countExpired(ctx, c, t, reply, 0)
+	isRefused, err := u.planPause(ctx, c, &q, reply.RetentionMillis, byAge)
+	if err != nil {
 		return Undeleted{}, err
+	}
+	if isRefused && byAge > 0 && options.RefuseExpiry {
+		return Undeleted{}, ErrWouldExpire
 	}
 	if !options.DryRun {
 		q.DryRun = false
@@ -99,30 +109,31 @@ func (c *Client) UndeleteTopic(ctx context.Context, name string, options Undelet
 }
 
 // planPause adds retention.paused.until to a dry run that has passed, if records would expire
-// before that time.
+// before that time. byAge counts the records that have expired already.
 func (u *Undeleted) planPause(ctx context.Context, c *Client, q *protocol.Undelete,
-	limits protocol.DeletedReply) error {
-	limits.RetentionBytes = -1
-	pause := protocol.RetentionPause(q.Name, limits.RetentionMillis)
-	if _, isChosen := q.Settings[protocol.RetentionPausedUntil]; isChosen || pause == 0 ||
-		countExpired(ctx, c, u.Topic, limits, pause) == 0 {
-		return nil
+	limitMillis, byAge int64) (isRefused bool, err error) {
+	pause := protocol.RetentionPause(q.Name, u.Topic.isBucket, limitMillis)
+	if _, isChosen := q.Settings[protocol.RetentionPausedUntil]; isChosen || pause == 0 {
+		return false, nil
+	}
+	if byAge == 0 {
+		_, byAge = countExpired(ctx, c, u.Topic, protocol.DeletedReply{RetentionMillis: limitMillis}, pause)
+	}
+	if byAge == 0 {
+		return false, nil
 	}
 	end, paused := time.Now().Add(pause).Truncate(time.Second), *q
 	paused.Settings = map[string]string{protocol.RetentionPausedUntil: protocol.PauseEnd(end)}
 	maps.Copy(paused.Settings, q.Settings)
-	_, err := askQuorum(ctx, c, protocol.DeletedQuery{Undelete: &paused})
-	switch {
-	case err == nil:
+	_, err = askQuorum(ctx, c, protocol.DeletedQuery{Undelete: &paused})
+	if errors.Is(err, kerr.InvalidConfig) || errors.Is(err, kerr.PolicyViolation) {
+		return true, nil // release 0.6.0 lacks the setting, and a held level refuses it
+	}
+	if err == nil {
 		*q = paused
 		u.KeptUntil = end.UTC()
-	case errors.Is(err, kerr.InvalidConfig), errors.Is(err, kerr.PolicyViolation):
-		// Release 0.6.0 lacks the setting, and a held level refuses it.
-		u.NeedsPause = countExpired(ctx, c, u.Topic, limits, 0) > 0
-	default:
-		return err
 	}
-	return nil
+	return false, err
 }
 
 // checkConsumers looks for groups that are running on the name under which a topic returns. Most
@@ -164,24 +175,28 @@ func subscribedGroups(ctx context.Context, c *Client, topic string) (names []str
 	return names, err
 }
 
-// countExpired returns Undeleted.Expired for the limits in a reply, after some time from now.
+// countExpired returns Undeleted.Expired for the limits in a reply, after some time from now, and
+// the part that is beyond the limit of age. Both are -1 if they are unknown.
 func countExpired(ctx context.Context, c *Client, t DeletedTopic, limits protocol.DeletedReply,
-	after time.Duration) int64 {
+	after time.Duration) (all, byAge int64) {
 	q := protocol.DeletedFilter{Name: t.Name}
 	if limits.RetentionMillis >= 0 {
 		q.Since = max(time.Now().Add(after).UnixMilli()-limits.RetentionMillis, 0)
 	} else if limits.RetentionBytes < 0 {
-		return 0
+		return 0, 0
 	}
 	logs := measureDeleted(ctx, c, q, t)[t.ID]
 	if len(logs) != t.Partitions {
-		return -1
+		return -1, -1
 	}
 	loss := RetentionLoss{added: retention{millis: limits.RetentionMillis, bytes: limits.RetentionBytes}}
 	for _, l := range logs {
 		if l.End > l.Start {
 			loss.addPartition(&Log{Start: l.Start, End: l.End, Size: l.Bytes}, l.FirstSince)
 		}
+		if limits.RetentionMillis >= 0 {
+			byAge += max(min(l.FirstSince, l.End)-l.Start, 0)
+		}
 	}
-	return loss.Records
+	return loss.Records, byAge
 }

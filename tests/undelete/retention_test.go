@@ -52,11 +52,23 @@ func TestOldRecordsStayAfterTheirReturn(t *testing.T) {
 	c.awaitEmpty("orders")
 }
 
+func TestOnlyABucketReturnsWithoutAPause(t *testing.T) {
+	c := startWithOldRecords(t)
+	c.run("topic create KV_orders -p 1")
+	c.run("topic create KV_locks -p 1 -c nats.subjects=$KV.locks.>")
+	c.writeOld("KV_orders")
+	c.writeOld("KV_locks")
+	c.run("topic delete KV_orders KV_locks")
+	c.run("topic undelete KV_orders -c retention.ms=3600000", "1 of 1 record, but none for its age")
+	c.run("topic undelete KV_locks -c retention.ms=3600000", "1 of 1 record; ")
+}
+
 func TestAtLevel6OldRecordsDoNotReturnUnasked(t *testing.T) {
 	c, store := startWithOldRecords(t, "feature.level.hold=6"), t.TempDir()
 	c.run("backup create " + store)
 	c.refused("restore "+store+" --topic orders=old -c retention.ms=3600000", "--allow-expiry")
 	c.run("topic delete orders")
+	c.refused("topic undelete orders -c retention.ms=3600000 --dry-run", "it stays deleted")
 	c.refused("topic undelete orders -c retention.ms=3600000", "it stays deleted")
 	c.run("topic undelete orders -c retention.ms=3600000 --yes")
 	c.awaitEmpty("orders")

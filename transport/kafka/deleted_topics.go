@@ -102,6 +102,7 @@ func onListDeleted(q ownRequest, c stage.Context, query *protocol.DeletedQuery) 
 				DeletedAt: time.UnixMilli(d.Millis).UTC(), Left: max(retention-q.Image.DeletedFor(t), 0)}
 			listed.Alias = t.Name
 			listed.Settings = deletedSettings(q.Request, t)
+			listed.IsBucket = setting.IsBucket(d.Name, q.Image.Config(message.ResourceTopic, t.Name)["nats.subjects"])
 			if showsClients {
 				listed.DeletedBy = d.By
 			}
