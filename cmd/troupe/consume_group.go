@@ -85,7 +85,7 @@ func leave(client *kgo.Client) error {
 
 // checkTopic checks the names of group and topic, and finds out where the topic ends now.
 func (s *consumeFlags) checkTopic(ctx context.Context, a *kadm.Client, topic string, m *groupConsumer) error {
-	if err := refuseMisspeltGroup(ctx, a, s.group); err != nil && !s.newGroup {
+	if err := refuseMisspeltGroup(ctx, a, s.group, s.newGroup); err != nil {
 		return err
 	}
 	topics, err := existingTopics(ctx, a, topic)

@@ -95,7 +95,7 @@ func (s *consumeFlags) runQueue(ctx context.Context, topic string, r *recordPrin
 		return err
 	}
 	defer client.Close()
-	if err := refuseMisspeltGroup(ctx, kadm.NewClient(client), s.queue); err != nil && !s.newGroup {
+	if err := refuseMisspeltGroup(ctx, kadm.NewClient(client), s.queue, s.newGroup); err != nil {
 		return err
 	}
 	topics, err := existingTopics(ctx, kadm.NewClient(client), topic)

@@ -19,14 +19,28 @@ import (
 
 // resetFlags are the flags of the command.
 type resetFlags struct {
-	clientFlags
+	commitFlags
 	resetter
 	to         string
 	topics     []string
 	partitions []int32
-	dryRun     bool
-	newGroup   bool
+	allTopics  bool
 }
+
+// commitFlags are the flags of all commands that set a group's offsets.
+type commitFlags struct {
+	clientFlags
+	dryRun, newGroup, yes bool
+}
+
+func (f *commitFlags) attach(c *cobra.Command, dryRunHelp string) *cobra.Command {
+	c.Flags().BoolVar(&f.dryRun, "dry-run", false, dryRunHelp)
+	c.Flags().BoolVar(&f.newGroup, "new-group", false, newGroupHelp)
+	c.Flags().BoolVar(&f.yes, "yes", false, "skip unread records even for a time or an offset beyond the end")
+	return f.clientFlags.attach(c)
+}
+
+const commitDryRunHelp = "show what would be committed, and commit nothing"
 
 // resetter resets one type of group.
 type resetter struct {
@@ -50,13 +64,13 @@ func newGroupReset() *cobra.Command {
 --to takes start (or earliest), end (or latest), an offset, +N or -N (N records after or before the committed offset), a time like
 2026-11-20T12:00:00.000, a Unix time like @1795176000000, or how long ago, like 1h30m. A time without a zone is in UTC. A Unix time
 far beyond the end offsets needs no @. Any other out-of-range offset is moved to the nearest valid one, with a warning if
-that skips records.
+that skips records. A time in the future that would skip unread records needs --yes.
 
 The flags of kafka-consumer-groups work too, such as --to-earliest, --to-datetime and --shift-by. They need --execute or --dry-run.`,
 		Example: `  troupe group reset billing --topic orders --to start
-  troupe group reset billing --topic orders --to 1h --dry-run
+  troupe group reset billing --all-topics --to 1h --dry-run
   troupe group reset billing --topic orders --partition 3 --to -100`,
-	}, "show what would be committed, and commit nothing")
+	}, commitDryRunHelp)
 }
 
 // command completes a command that has its help.
@@ -68,28 +82,60 @@ func (s *resetFlags) command(c *cobra.Command, dryRunHelp string) *cobra.Command
 		if err != nil {
 			return err
 		}
-		if len(s.topics) == 0 || slices.Contains(s.topics, "") {
-			return usagef("say which topic: --topic TOPIC")
+		if s.allTopics && len(s.topics)+len(s.partitions) > 0 {
+			return usagef("--all-topics does not go with --topic or --partition")
 		}
-		targets := make([]resetTarget, len(s.topics))
-		for i, topic := range s.topics {
-			targets[i] = resetTarget{admin.ResetTarget{To: to}, s.to}
-			targets[i].Topic, targets[i].Partitions, err = withPartition(topic, s.partitions)
+		hasTopics := s.allTopics || len(s.topics) > 0
+		if !hasTopics || slices.Contains(s.topics, "") {
+			return usagef("say which topic: --topic TOPIC, or --all-topics")
+		}
+		targets, err := s.targets(s.topics, to)
+		if err != nil {
+			return err
+		}
+		return s.withGroup(c, args[0], s.newGroup, func(a *admin.Client) (err error) {
+			if s.allTopics {
+				targets, err = s.allTargets(c, a, args[0], to)
+			}
 			if err != nil {
 				return err
 			}
-		}
-		return s.withGroup(c, args[0], s.newGroup, func(a *admin.Client) error {
-			return s.reset(c, a, args[0], s.dryRun, &s.printer, targets)
+			return s.reset(c, a, args[0], &s.commitFlags, targets)
 		})
 	}
-	f := s.attach(c).Flags()
+	f := s.attach(c, dryRunHelp).Flags()
 	f.StringArrayVar(&s.topics, "topic", nil, "the `topic`, or a partition of it, like orders/3; may be repeated")
 	f.Int32SliceVar(&s.partitions, "partition", nil, "only these partitions")
 	f.StringVar(&s.to, "to", "", "the `place` to reset to: start, end, an offset, +N, -N or a time")
-	f.BoolVar(&s.dryRun, "dry-run", false, dryRunHelp)
-	f.BoolVar(&s.newGroup, "new-group", false, newGroupHelp)
+	f.BoolVar(&s.allTopics, "all-topics", false, "every topic in which the group has an offset")
 	return c
+}
+
+// targets returns the targets for some values of --topic.
+func (s *resetFlags) targets(topics []string, to admin.Position) (all []resetTarget, err error) {
+	for _, topic := range topics {
+		t := resetTarget{admin.ResetTarget{To: to}, s.to}
+		t.Topic, t.Partitions, err = withPartition(topic, s.partitions)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, t)
+	}
+	return all, nil
+}
+
+// allTargets returns the targets for --all-topics.
+func (s *resetFlags) allTargets(c *cobra.Command, a *admin.Client, name string, to admin.Position) (
+	[]resetTarget, error,
+) {
+	g, err := a.DescribeGroup(c.Context(), name)
+	if err != nil {
+		return nil, err
+	}
+	if len(g.Partitions) == 0 {
+		return nil, fmt.Errorf("%s has no offsets: name a topic with --topic", name)
+	}
+	return s.targets(g.Topics(), to)
 }
 
 // parsePosition parses the value of --to.
@@ -121,51 +167,86 @@ type resetTarget struct {
 	typed string
 }
 
-// review compares a target with its rows in a plan. It returns a warning if the plan is not what
-// was typed, and turns an offset that can only be a Unix time into that time.
-func (t *resetTarget) review(plan []admin.Reset, now time.Time) (warning string) {
+// clockSkewMax is how far the "now" of another machine may be ahead.
+const clockSkewMax = time.Minute
+
+// resetDoubt is how a plan differs from what was typed.
+type resetDoubt struct {
+	warning string
+	// skips is set if the group loses its place before unread records.
+	skips bool
+	// isFuture is set for a time that has not come, such as one that lacks its zone.
+	isFuture bool
+}
+
+// review compares a target with its rows in a plan. It turns an offset that can only be a Unix time
+// into that time.
+func (t *resetTarget) review(plan []admin.Reset, now time.Time) (d resetDoubt) {
 	spec, _ := position.Parse(t.typed, time.UTC, now) // it has been parsed before
 	var highest, skipped int64
-	isAllBeyond, isNew := true, false
+	isAllBeyond := true
 	for _, r := range plan {
 		if r.Topic != t.Topic || len(t.Partitions) > 0 && !slices.Contains(t.Partitions, r.Partition) {
 			continue
 		}
 		highest = max(highest, r.To)
-		switch {
-		case spec.Kind == offsets.AtOffset && r.To >= spec.N:
+		if spec.Kind == offsets.AtOffset && r.To >= spec.N {
 			isAllBeyond = false
-		case r.Committed == nil:
-			isNew = isNew || r.To > 0
-		default:
-			skipped += max(r.To-*r.Committed, 0)
+			continue
+		}
+		skipped += r.Skipped()
+		if r.Committed != nil && r.Skipped() > 0 {
+			d.skips = true
 		}
 	}
 	loss := "skips " + text.Plural(skipped, "unread record")
-	if isNew {
-		loss = "skips all unread records"
-	}
 	switch meant := position.Reconsider(spec, highest); {
 	case strings.HasPrefix(t.typed, "+"):
 	case meant != spec && isAllBeyond:
 		at := time.UnixMilli(meant.N).UTC()
-		warning = fmt.Sprintf("%s is beyond the offsets of %s, and is taken as the Unix time %s", t.typed, t.Topic, at.Format(time.RFC3339Nano))
-		if at.After(now) {
-			warning += ", which is in the future: the group continues at the end, and " + loss
-		}
+		d.warning = fmt.Sprintf("%s is beyond the offsets of %s, and is taken as the Unix time %s",
+			t.typed, t.Topic, at.Format(time.RFC3339Nano))
 		t.To = admin.AtTime(at)
-	case skipped == 0 && !isNew:
+		if !at.After(now) {
+			return resetDoubt{warning: d.warning}
+		}
+		d.warning += ", which is in the future: the group continues at the end, and " + loss
+		d.isFuture = at.Sub(now) > clockSkewMax
+		return d
+	case skipped == 0:
 	case spec.Kind == offsets.AtOffset:
-		warning = fmt.Sprintf("offset %d is beyond the end of a partition of %s: the group continues at that end, and %s", spec.N, t.Topic, loss)
+		d.warning = fmt.Sprintf("offset %d is beyond the end of a partition of %s: "+
+			"the group continues at that end, and %s", spec.N, t.Topic, loss)
+		return d
 	case spec.Kind == offsets.AtTime && spec.N > now.UnixMilli():
-		warning = fmt.Sprintf("%s is in the future (a time without a zone is in UTC): the group continues at the end of %s, and %s",
-			strings.TrimPrefix(t.typed, "@"), t.Topic, loss)
+		d.warning = fmt.Sprintf("%s is in the future (a time without a zone is in UTC): "+
+			"the group continues at the end of %s, and %s", strings.TrimPrefix(t.typed, "@"), t.Topic, loss)
+		d.isFuture = time.UnixMilli(spec.N).Sub(now) > clockSkewMax
+		return d
 	}
-	return warning
+	return resetDoubt{}
+}
+
+// confirm prints the warning, and returns an error unless the reset may go on. Only a time stops a
+// script: with an offset, it has asked to skip the records before it.
+func (f *commitFlags) confirm(c *cobra.Command, d resetDoubt) error {
+	if d.warning != "" {
+		printEscaped(c.ErrOrStderr(), "warning: %s\n", d.warning)
+	}
+	if !d.skips || f.yes {
+		return nil
+	}
+	asks := !f.dryRun && printsToTerminal(c)
+	if d.isFuture || (asks && !confirmed(c, "Skip them?")) {
+		return errors.New("nothing is changed: to skip these records, reset to end, or add --yes")
+	}
+	return nil
 }
 
 // planReset returns the offsets to commit, and prints the warnings about them.
-func (s resetter) planReset(c *cobra.Command, a *admin.Client, name string, typed []resetTarget) ([]admin.Reset, error) {
+func (s resetter) planReset(c *cobra.Command, a *admin.Client, name string, f *commitFlags, typed []resetTarget) (
+	[]admin.Reset, error,
+) {
 	var targets []admin.ResetTarget
 	for _, t := range typed {
 		targets = append(targets, t.ResetTarget)
@@ -176,8 +257,8 @@ func (s resetter) planReset(c *cobra.Command, a *admin.Client, name string, type
 	}
 	isChanged := false
 	for i, t := range typed {
-		if warning := t.review(rows, time.Now()); warning != "" {
-			printEscaped(c.ErrOrStderr(), "warning: %s\n", warning)
+		if err := f.confirm(c, t.review(rows, time.Now())); err != nil {
+			return nil, err
 		}
 		isChanged = isChanged || t.To != targets[i].To
 		targets[i].To = t.To
@@ -188,10 +269,10 @@ func (s resetter) planReset(c *cobra.Command, a *admin.Client, name string, type
 	return rows, nil
 }
 
-// reset commits the targets and prints the offsets. With dry it commits nothing.
-func (s resetter) reset(c *cobra.Command, a *admin.Client, name string, dry bool, p *printer, targets []resetTarget) error {
-	rows, err := s.planReset(c, a, name, targets)
-	if err == nil && !dry {
+// reset commits the targets and prints the offsets. A dry run commits nothing.
+func (s resetter) reset(c *cobra.Command, a *admin.Client, name string, f *commitFlags, targets []resetTarget) error {
+	rows, err := s.planReset(c, a, name, f, targets)
+	if err == nil && !f.dryRun {
 		err = s.commit(a, c.Context(), name, rows)
 	}
 	if errors.Is(err, admin.ErrGroupHasMembers) && len(rows) == 0 {
@@ -204,7 +285,7 @@ func (s resetter) reset(c *cobra.Command, a *admin.Client, name string, dry bool
 		printEscaped(c.ErrOrStderr(), "%s is a stream application: its stores keep their rows, so records that it reads again count twice. "+
 			"'troupe streams reset %s' empties them.\n", name, name)
 	}
-	return p.print(c.OutOrStdout(), rows, "TOPIC PARTITION "+s.column+" TO", func(row func(...any)) {
+	return f.print(c.OutOrStdout(), rows, "TOPIC PARTITION "+s.column+" TO", func(row func(...any)) {
 		for _, r := range rows {
 			row(r.Topic, r.Partition, formatOrDash(r.Committed, "%d"), r.To)
 		}

@@ -12,10 +12,8 @@ import (
 
 // seekFlags are the flags of the command.
 type seekFlags struct {
-	clientFlags
-	time     string
-	dryRun   bool
-	newGroup bool
+	commitFlags
+	time string
 }
 
 func newGroupSeek() *cobra.Command {
@@ -38,13 +36,11 @@ that skips records. 'troupe group reset --help' lists more formats.`,
 				return err
 			}
 			return s.withGroup(c, args[0], s.newGroup, func(a *admin.Client) error {
-				return groupResetter.reset(c, a, args[0], s.dryRun, &s.printer, all)
+				return groupResetter.reset(c, a, args[0], &s.commitFlags, all)
 			})
 		},
-	})
+	}, commitDryRunHelp)
 	c.Flags().StringVar(&s.time, "to-time", "", "a `time`, or how long ago, for all positions")
-	c.Flags().BoolVar(&s.dryRun, "dry-run", false, "show what would be committed, and commit nothing")
-	c.Flags().BoolVar(&s.newGroup, "new-group", false, newGroupHelp)
 	return c
 }
 

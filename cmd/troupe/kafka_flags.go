@@ -52,7 +52,6 @@ var kafkaFlags = []kafkaFlag{
 	{names: "shift-by", commands: "group reset", flag: "to", value: "+%"},
 	{names: "to-earliest to-latest to-current to-offset to-datetime by-duration shift-by", advice: "write 'troupe group reset GROUP --topic TOPIC --to PLACE'"},
 	{names: "execute reset-offsets", commands: "group reset,group seek"},
-	{names: "all-topics", commands: "group reset", advice: "repeat --topic for each topic that 'troupe group describe' shows"},
 	{names: "from-file", commands: "group reset", advice: "write 'troupe group seek GROUP TOPIC:PARTITION=OFFSET...'"},
 	{names: "all-groups", advice: "name the groups that 'troupe group list' shows"},
 	{names: "members offsets state verbose", commands: "group describe"},

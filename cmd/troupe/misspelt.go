@@ -24,8 +24,12 @@ func refuseMisspeltTopic(ctx context.Context, a *kadm.Client, name string) error
 
 const newGroupHelp = "create the group even if its name is nearly that of another"
 
-// refuseMisspeltGroup returns an error if a group does not exist, and a similar one does.
-func refuseMisspeltGroup(ctx context.Context, a *kadm.Client, name string) error {
+// refuseMisspeltGroup returns an error if a group does not exist, and a similar one does. isNew is
+// the flag --new-group.
+func refuseMisspeltGroup(ctx context.Context, a *kadm.Client, name string, isNew bool) error {
+	if isNew {
+		return nil
+	}
 	groups, err := a.ListGroups(ctx)
 	if meant := text.Misspelt(name, groups.Groups()); meant != "" && err == nil {
 		return fmt.Errorf("there is no group %s: is %s meant? Otherwise add --new-group", name, meant)
@@ -36,7 +40,7 @@ func refuseMisspeltGroup(ctx context.Context, a *kadm.Client, name string) error
 // withGroup is withOperator for a command that creates a missing group.
 func (b *clusterAddress) withGroup(c *cobra.Command, name string, isNew bool, do func(*admin.Client) error) error {
 	return b.withClient(c.Context(), func(client *kgo.Client) error {
-		if err := refuseMisspeltGroup(c.Context(), kadm.NewClient(client), name); err != nil && !isNew {
+		if err := refuseMisspeltGroup(c.Context(), kadm.NewClient(client), name, isNew); err != nil {
 			return err
 		}
 		return withRemedy(do(admin.NewClient(client)))

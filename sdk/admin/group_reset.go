@@ -61,6 +61,18 @@ type Reset struct {
 	Err       error  `json:"-"` // why the commit has failed
 	// Streams is true if a stream application has committed the offset. Its stores do not move.
 	Streams bool `json:"streams,omitempty"`
+	// LogStart is the partition's oldest offset.
+	LogStart int64 `json:"log_start"`
+}
+
+// Skipped counts the unread offsets before To that the partition still has. Without a committed
+// offset, all are unread.
+func (r Reset) Skipped() int64 {
+	from := r.LogStart
+	if r.Committed != nil {
+		from = max(from, *r.Committed)
+	}
+	return max(r.To-from, 0)
 }
 
 // PlanReset returns what [Client.ResetGroup] would commit, in the order of the targets. It changes
@@ -193,7 +205,7 @@ func choosePartitions(topic string, all, wanted []int32) ([]int32, error) {
 func (g Position) rows(b *offsets.Bounds, partitions []int32, committed kadm.OffsetResponses) ([]Reset, error) {
 	rows := []Reset{}
 	for _, p := range partitions {
-		r := Reset{Topic: b.Topic, Partition: p}
+		r := Reset{Topic: b.Topic, Partition: p, LogStart: b.In(b.Start, p)}
 		if o, ok := committed.Lookup(b.Topic, p); ok && o.Err == nil && o.At >= 0 {
 			r.Committed = &o.At
 			r.Streams = strings.HasPrefix(o.Metadata, manifest.BookmarkPrefix)
@@ -206,7 +218,7 @@ func (g Position) rows(b *offsets.Bounds, partitions []int32, committed kadm.Off
 		default:
 			r.To = *r.Committed + min(g.shift, math.MaxInt64-*r.Committed)
 		}
-		r.To = min(max(r.To, b.In(b.Start, p)), b.In(b.End, p))
+		r.To = min(max(r.To, r.LogStart), b.In(b.End, p))
 		rows = append(rows, r)
 	}
 	return rows, nil

@@ -165,13 +165,10 @@ func consequences(resets []admin.Reset) string {
 	for _, r := range resets {
 		if r.Committed != nil {
 			again += max(*r.Committed-r.To, 0)
-			skipped += max(r.To-*r.Committed, 0)
 		}
+		skipped += r.Skipped()
 	}
 	lead := fmt.Sprintf("The group will read %s again, and skip %s.", text.Plural(again, "record"), text.Count(skipped))
-	if slices.ContainsFunc(resets, func(r admin.Reset) bool { return r.Committed == nil && r.To > 0 }) {
-		lead += " In the partitions without an offset so far, it also skips every record before the new one."
-	}
 	if again > 0 && slices.ContainsFunc(resets, func(r admin.Reset) bool { return r.Streams }) {
 		lead += " It is a stream application: its stores keep their rows, so these count twice. 'troupe streams reset' empties them."
 	}
@@ -210,12 +207,12 @@ func resetTable(r *web.Request, resets []admin.Reset) *web.Table {
 		{Name: "New offset", Numeric: true, Cell: func(r admin.Reset) web.Cell { return web.Count(r.To) }},
 		{Name: "Effect", Minor: true, Cell: func(r admin.Reset) web.Cell {
 			switch {
+			case r.Skipped() > 0:
+				return web.Badge("skips "+text.Count(r.Skipped()), web.Warning)
 			case r.Committed == nil:
-				return web.Muted("skips all before it")
+				return web.Muted("starts at the oldest record")
 			case r.To < *r.Committed:
 				return web.Badge("reads "+text.Count(*r.Committed-r.To)+" again", web.Info)
-			case r.To > *r.Committed:
-				return web.Badge("skips "+text.Count(r.To-*r.Committed), web.Warning)
 			}
 			return web.Muted("none")
 		}},
