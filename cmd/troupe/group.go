@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/declare"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
@@ -115,12 +116,14 @@ func newGroupDelete() *cobra.Command {
 	c := &cobra.Command{
 		Use: "delete GROUP...", Short: "Delete groups without members, with their committed offsets", Args: cobra.MinimumNArgs(1),
 		Example: "  troupe group delete billing",
-		RunE: connected(b.withAdmin, func(c *cobra.Command, a *kadm.Client, names []string) error {
+		RunE: connected(b.withClient, func(c *cobra.Command, client *kgo.Client, names []string) error {
+			a := kadm.NewClient(client)
 			for _, name := range names {
 				if err := protectRedrive(c, a, name, force); err != nil {
 					return err
 				}
 			}
+			declare.NoteDeletion(c.Context(), client, names...)
 			deleted, err := a.DeleteGroups(c.Context(), names...)
 			if err != nil {
 				return err

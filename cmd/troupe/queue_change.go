@@ -57,7 +57,8 @@ func newQueueDelete() *cobra.Command {
 		Long: `Delete a share group without members, or its state in some topics, and show the records that it had not finished.
 
 The topics keep their records, and the group's settings stay, except for a pause. Members that return begin at
-share.auto.offset.reset. To remove a queue with its jobs, also delete its topic and its dead-letter topic.`,
+share.auto.offset.reset, and 'troupe queue create' asks for a start if jobs were finished.
+To remove a queue with its jobs, also delete its topic and its dead-letter topic.`,
 		Example: "  troupe queue delete workers --dry-run\n  troupe queue delete workers --topic jobs",
 		RunE: connected(b.withOperator, func(c *cobra.Command, a *admin.Client, args []string) error {
 			q, err := a.DescribeQueue(c.Context(), args[0])
@@ -84,7 +85,7 @@ share.auto.offset.reset. To remove a queue with its jobs, also delete its topic 
 				return err
 			}
 			if len(q.Partitions) > 0 && q.Settings["share.auto.offset.reset"] == "earliest" {
-				printEscaped(c.ErrOrStderr(), "note: the records stay in %s, so a worker that returns or a new queue "+
+				printEscaped(c.ErrOrStderr(), "note: the records stay in %s, so a worker that returns "+
 					"runs finished jobs again: 'troupe topic delete' removes them\n", text.List(q.Topics()))
 			}
 			shown := queueDetailsOf([]*admin.Queue{q})[0]

@@ -26,7 +26,9 @@ job 10 times with backoff, and keeps a living worker's lock for up to 30 minutes
 retention.ms, and dead letters never expire.
 
 Everything is validated first, and only missing parts are added. A second run changes nothing, and warns if its flags
-differ from the queue. Use 'troupe config set group' and 'troupe topic alter' to change a queue.`,
+differ from the queue. Use 'troupe config set group' and 'troupe topic alter' to change a queue.
+
+If a deleted queue of this name had finished jobs, first choose a start with 'troupe queue reset'.`,
 		Example: `  troupe queue create jobs
   troupe queue create mail --partitions 6 --config share.key.order.enable=true --dry-run`,
 		Args: cobra.ExactArgs(1), RunE: s.run,

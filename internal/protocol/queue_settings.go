@@ -6,6 +6,8 @@ const (
 	QueueKeepAlive      = "share.record.lock.keepalive.max.ms"
 	QueueHoldsRetention = "share.retention.hold.enable"
 	QueueTTLFrom        = "share.record.ttl.from"
+	// QueueFinishedTopic has the ID of the topic in which a deleted queue had finished jobs.
+	QueueFinishedTopic = "share.finished.topic.id"
 )
 
 // QueueSettings returns the group settings of a new queue. With their backoff, a job outlasts an

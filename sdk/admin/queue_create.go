@@ -34,6 +34,8 @@ type QueueCreation struct {
 //
 // It validates everything before its first change, and adds only what is missing. So any number of
 // programs can call it, also while workers run. It needs Troupe at feature level 5.
+//
+// It refuses to run the finished jobs of a deleted queue again: see [Client.DeleteQueue].
 func (c *Client) CreateQueue(ctx context.Context, name string, o CreateQueueOptions) (*QueueCreation, error) {
 	r, err := declare.Queue(ctx, c.kafka, name, declare.Spec(o))
 	if err != nil {

@@ -93,6 +93,8 @@ var levels = map[string]int{
 
 	LogLevel: 7,
 
+	finishedTopic: 7,
+
 	"retention.paused.until": 7,
 	DeletedTopicAutoCreate:   7,
 

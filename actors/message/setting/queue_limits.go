@@ -24,12 +24,14 @@ var (
 		"group.share.max.delivery.count.limit", deliveriesMax}
 )
 
+const finishedTopic = "share.finished.topic.id"
+
 // isQueue reports whether a share group has a dead-letter topic or a setting of Troupe's own. A
-// pause does not count, since it must change nothing else.
+// pause and the note of a deletion do not count, since they must change nothing else.
 func isQueue(own map[string]string) bool {
 	return strings.TrimSpace(own[DeadLetterTopic]) != "" || slices.ContainsFunc(groupQueues, func(s Setting) bool {
 		_, isSet := own[s.Name]
-		return isSet && s.TroupeOnly && s.Name != "share.paused"
+		return isSet && s.TroupeOnly && s.Name != "share.paused" && s.Name != finishedTopic
 	})
 }
 

@@ -77,6 +77,9 @@ var groupQueues = []Setting{
 		Doc: "Longest time for which the broker extends the locks of a member that is alive. 0 extends none."},
 	{Name: "share.paused", Type: Boolean, Default: "false", TroupeOnly: true,
 		Doc: "Whether members get no further records. They can still acknowledge those that they have."},
+	{Name: finishedTopic, Type: String, TroupeOnly: true,
+		Doc: "ID of the topic in which a deleted queue had finished jobs. The deletion sets it, so that " +
+			"troupe queue create does not run them again."},
 	{Name: "share.retention.hold.enable", Type: Boolean, Default: "false", TroupeOnly: true,
 		Doc: "Whether the group's unfinished records stay in their topic beyond its retention.ms."},
 	{Name: "share.record.ttl.from", Type: String, Default: "timestamp", Valid: []string{"timestamp", "due"},

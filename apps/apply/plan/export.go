@@ -88,11 +88,13 @@ func (e *exporter) addGroups() (jobs, letters map[string]bool) {
 	jobs, letters = map[string]bool{}, map[string]bool{}
 	for _, name := range keys(e.state.Groups) {
 		g := e.state.Groups[name]
+		own := maps.Clone(g.Own)
+		delete(own, protocol.QueueFinishedTopic)
 		switch {
 		case e.isWholeQueue(name) && e.scope.Covers(Queue, name):
 			jobs[name] = true
 			letters[g.Own[setting.DeadLetterTopic]] = true
-			own, defaults := maps.Clone(g.Own), declare.GroupDefaults("dlq."+name, g.Own)
+			defaults := declare.GroupDefaults("dlq."+name, g.Own)
 			maps.DeleteFunc(own, func(s, value string) bool { return isPause(s) || defaults[s] == value })
 			q := manifest.Queue{Topic: e.topic(name, jobSettings), GroupConfig: manifest.SettingsOf(own)}
 			if isTrue(g.Own[protocol.QueuePaused]) {
@@ -102,8 +104,8 @@ func (e *exporter) addGroups() (jobs, letters map[string]bool) {
 		case !e.scope.Covers(Group, name):
 		case g.Err != nil:
 			e.omit(name, g.Err.Error())
-		case len(g.Own) > 0:
-			e.Groups = append(e.Groups, manifest.Group{Name: name, Config: manifest.SettingsOf(g.Own)})
+		case len(own) > 0:
+			e.Groups = append(e.Groups, manifest.Group{Name: name, Config: manifest.SettingsOf(own)})
 		}
 	}
 	return jobs, letters

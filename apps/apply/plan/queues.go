@@ -19,8 +19,11 @@ func (p *planner) lettersOf(q manifest.Queue) string {
 // isPause keeps a run from resuming a queue that an operator has paused.
 func isPause(name string) bool { return name == protocol.QueuePaused }
 
-// staysUnlessNamed also keeps an unchanged file from giving a group other defaults.
-func staysUnlessNamed(name string) bool { return isPause(name) || name == setting.Edition }
+// staysUnlessNamed also keeps an unchanged file from giving a group other defaults, and from
+// running a deleted queue's finished jobs again.
+func staysUnlessNamed(name string) bool {
+	return isPause(name) || name == setting.Edition || name == protocol.QueueFinishedTopic
+}
 
 func (p *planner) planGroups() {
 	for _, g := range p.files.Groups {

@@ -110,6 +110,7 @@ func (c cluster) readTopic(ctx context.Context, name string) (topic, error) {
 	response, err := request.RequestWith(ctx, c.kafka)
 	for i := 0; err == nil && i < len(response.Topics); i++ {
 		err = kerr.ErrorForCode(response.Topics[i].ErrorCode)
+		t.id = topicID(response.Topics[i].TopicID)
 		for _, p := range response.Topics[i].Partitions {
 			replicas := int16(len(p.Replicas)) // a partition that moves has more
 			t.replicas = min(cmp.Or(t.replicas, replicas), replicas)

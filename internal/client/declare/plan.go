@@ -56,6 +56,7 @@ type topic struct {
 	partitions int32
 	replicas   int16
 	settings   settings
+	id         string
 }
 
 func (t topic) isCompacted() bool { return strings.Contains(t.settings["cleanup.policy"], "compact") }
@@ -121,7 +122,7 @@ func newPlan(f *facts, spec Spec) (*plan, error) {
 	}
 	p.addSettings(f, spec.Settings)
 	p.addSubscription(f)
-	return p, nil
+	return p, p.checkFinished(f)
 }
 
 // addSubscription leaves it to the first worker if the settings ask to skip records.
@@ -220,6 +221,10 @@ func (p *plan) addLetters(f *facts) error {
 // deleted one, give way to the wanted ones.
 func (p *plan) addSettings(f *facts, wanted settings) {
 	const kind = kmsg.ConfigResourceTypeGroupConfig
+	p.settings = alteration{kind: kind, name: p.Name}
+	if f.own[protocol.QueueFinishedTopic] != "" {
+		p.removeLeftover(protocol.QueueFinishedTopic)
+	}
 	if f.isConfigured() {
 		p.compare(kind, f.inForce, wanted)
 		if f.own.is(protocol.QueuePaused, "true") {
@@ -229,17 +234,16 @@ func (p *plan) addSettings(f *facts, wanted settings) {
 	}
 	set, kept := f.defaults(wanted), settings{}
 	maps.Copy(set, wanted)
-	p.settings = alteration{kind: kind, name: p.Name, set: set}
+	p.settings.set = set
 	for _, name := range f.own.names() {
 		switch value, isWanted := wanted[name]; {
-		case set.is(name, f.own[name]):
+		case set.is(name, f.own[name]), name == protocol.QueueFinishedTopic:
 		case isWanted && !f.groupExists:
 			continue
 		case isWanted:
 			p.compare(kind, f.own, settings{name: value})
 		case (name == protocol.QueuePaused || name == editionSetting) && !f.groupExists:
-			p.settings.unset = append(p.settings.unset, name)
-			addLine(&p.Changes, "remove %s, which an earlier group has left", name)
+			p.removeLeftover(name)
 		default:
 			kept[name] = f.own[name]
 		}
@@ -253,6 +257,11 @@ func (p *plan) addSettings(f *facts, wanted settings) {
 	if len(kept) > 0 {
 		addLine(&p.Warnings, "the group keeps its earlier settings: %s", kept)
 	}
+}
+
+func (p *plan) removeLeftover(name string) {
+	p.settings.unset = append(p.settings.unset, name)
+	addLine(&p.Changes, "remove %s, which an earlier group has left", name)
 }
 
 // defaults returns the settings of a new queue, such that they change the meaning of no other one.

@@ -11,9 +11,9 @@ import (
 func completeQueue() *facts {
 	own := protocol.QueueSettings("dlq.jobs")
 	return &facts{groupExists: true, reads: []string{"jobs"}, own: own, inForce: own,
-		topic: topic{"jobs", true, 2, 3, settings{"max.message.bytes": "1000"}},
+		topic: topic{"jobs", true, 2, 3, settings{"max.message.bytes": "1000"}, "id"},
 		letters: topic{"dlq.jobs", true, 1, 3,
-			settings{takesLettersSetting: "true", "retention.ms": "-1", "max.message.bytes": "66536"}}}
+			settings{takesLettersSetting: "true", "retention.ms": "-1", "max.message.bytes": "66536"}, ""}}
 }
 
 func TestPlans(t *testing.T) {
@@ -21,6 +21,13 @@ func TestPlans(t *testing.T) {
 	deleted := func(f *facts) {
 		f.groupExists = false
 		f.reads = nil
+	}
+	finished := func(topicID string, records int64) func(*facts) {
+		return func(f *facts) {
+			deleted(f)
+			f.records = records
+			f.own[protocol.QueueFinishedTopic] = topicID
+		}
 	}
 	for name, c := range map[string]struct {
 		change func(*facts)
@@ -41,6 +48,13 @@ func TestPlans(t *testing.T) {
 			f.records = 7
 			f.own[protocol.QueuePaused] = "true"
 		}, Spec{Settings: settings{limit: "3"}}, `^\[remove share.paused.*has 7 records.*] ` + limit + `=3$`},
+		"finished jobs": {finished("id", 7), Spec{}, `^the queue jobs was deleted.*--to end.*7 records`},
+		"expired ones":  {finished("id", 0), Spec{}, `^\[remove share.finished.*subscribe[^]]*] \[] \[] $`},
+		"another topic": {finished("old", 7), Spec{}, `^\[remove share.finished.*subscribe.*has 7 records`},
+		"a start at the end": {finished("id", 7), Spec{Settings: settings{"share.auto.offset.reset": "latest"}},
+			`begins when its first worker does`},
+		"a reset": {func(f *facts) { f.own[protocol.QueueFinishedTopic] = "id" }, Spec{},
+			`^\[remove share.finished[^]]*] \[] \[] $`},
 		"a queue of 0.4.0": {func(f *facts) {
 			f.own = settings{"share.record.ttl.ms": "5", "share.retry.backoff.ms": "900000"}
 			f.letters.settings["retention.ms"] = "604800000"
