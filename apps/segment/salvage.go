@@ -153,8 +153,13 @@ func (s *Salvage) readMarkers(f salvageFile, path string) error {
 	return nil
 }
 
-// Each passes the selected records to do, in order. do may keep their bytes.
+// Each passes the selected records to do, in order. do may keep their bytes. Each call counts anew.
 func (s *Salvage) Each(do func(*record.Record, Position) error) error {
+	s.Aborted = 0
+	s.Open = 0
+	s.Cut = 0
+	s.MarkerOnly = 0
+	clear(s.begun)
 	for _, f := range s.files {
 		err := f.Walk(f.dir, func(_ int64, b record.Batch) error {
 			if b.NextOffset() <= f.from {

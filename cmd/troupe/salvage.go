@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/apps/salvage"
 	"github.com/troupe-broker/troupe/apps/segment"
 	"github.com/troupe-broker/troupe/internal/client/origin"
 	"github.com/troupe-broker/troupe/persistence/aside"
@@ -81,7 +82,8 @@ func newSalvageProduce() *cobra.Command {
 		Long: `Write the records of files that were set aside, or of the segments in a data directory, to a topic.
 
 Records keep their keys, values, headers and timestamps, and get new offsets. TOPIC/3 writes to partition 3. Records of aborted
-transactions are left out. In a compacted topic they replace newer records of their keys: write them to a separate topic instead.
+transactions are left out. Nothing is written if the records would replace newer values in a compacted topic,
+or are older than the topic's retention: write them to a separate topic instead.
 Several replicas may have set the same records aside. Write them once, and then delete the files.
 
 Leave segments in their data directory: a killed node's newest records are read from its journal.`,
@@ -91,7 +93,8 @@ Leave segments in their data directory: a killed node's newest records are read 
 	}
 	f.flag(c)
 	f.printer.flag(c)
-	c.Flags().BoolVar(&f.force, "force", false, "also write to a topic with Troupe's own state, such as _schemas")
+	c.Flags().BoolVar(&f.force, "force", false,
+		"write even over newer values or Troupe's own state, or if retention will delete the records")
 	c.Flags().Int64Var(&f.From, "from", 0, "leave out the records below this `offset`, in every file")
 	c.Flags().BoolVar(&f.OpenTransactions, "open-transactions", false, "include transactions whose end is not in the files")
 	return c
@@ -112,14 +115,16 @@ func (f *salvageFlags) run(c *cobra.Command, name string, paths []string) error 
 	if err != nil {
 		return err
 	}
-	defer w.client.Close()
-	if err := f.refuseState(c.Context(), w); err != nil {
-		return err
+	defer w.Client().Close()
+	if !f.force {
+		if err := w.Check(c.Context(), source); err != nil {
+			return fmt.Errorf("%w. --force skips this check", err)
+		}
 	}
-	err = w.writeAll(c.Context(), source)
-	written := w.written.Load()
+	err = w.WriteAll(c.Context(), source)
+	written := w.Written()
 	if written > 0 { // the first record may have created the topic
-		if err := origin.AddFiles(c.Context(), w.client, topic, paths); err != nil {
+		if err := origin.AddFiles(c.Context(), w.Client(), topic, paths); err != nil {
 			fmt.Fprintln(c.ErrOrStderr(), "warning:", err)
 		}
 	}
@@ -159,7 +164,7 @@ func printSalvageWarnings(out io.Writer, source *segment.Salvage) {
 	}
 }
 
-func (f *salvageFlags) dialWriter(ctx context.Context, topic string) (*salvageWriter, error) {
+func (f *salvageFlags) dialWriter(ctx context.Context, topic string) (*salvage.Writer, error) {
 	options, err := f.options(topic)
 	if err != nil {
 		return nil, err
@@ -168,11 +173,8 @@ func (f *salvageFlags) dialWriter(ctx context.Context, topic string) (*salvageWr
 	if err != nil {
 		return nil, err
 	}
-	// The client's limits apply before compression.
-	client, err := f.dial(ctx, append(options, kgo.WithCompressor(fittingCompressor{int(limits.storedBytes())}),
-		kgo.ProducerBatchMaxBytes(segment.DecompressedBytesMax), kgo.BrokerMaxWriteBytes(segment.DecompressedBytesMax))...)
-	if err != nil {
-		return nil, err
-	}
-	return &salvageWriter{client: client, topic: topic, partition: f.partition, limits: limits}, nil
+	dial := func(more ...kgo.Opt) (*kgo.Client, error) { return f.dial(ctx, more...) }
+	return salvage.NewWriter(dial, options, salvage.Target{Topic: topic, Partition: f.partition,
+		BatchBytes: limits.storedBytes(), IsCompacted: limits.keyRequired, Expires: limits.expires,
+		Patience: deliveryTimeout})
 }

@@ -58,8 +58,11 @@ func TestSalvageRefusesTopicsWithState(t *testing.T) {
 	r.troupe("salvage", "produce", "_schemas", file)
 	r.produce(keyedRecord("my-app-topology", "changelog sums",
 		`{"application":"my-app","type":"changelog","name":"sums","topic":"my-app-sums-changelog"}`))
-	for _, topic := range []string{"_schemas", "w-offsets", "my-app-sums-changelog", "order-status", "net-topology"} {
+	for _, topic := range []string{"_schemas", "w-offsets", "my-app-sums-changelog"} {
 		r.produce(keyedRecord(topic, `{"keytype":"NOOP"}`, "{}"))
+	}
+	for _, topic := range []string{"order-status", "net-topology"} {
+		r.produce(keyedRecord(topic, "another key", "{}"))
 	}
 	for topic, remedy := range map[string]string{"_schemas/0": "schema register", "w-offsets": "troupe connect",
 		"my-app-topology": "input topics", "my-app-sums-changelog": "input topics"} {

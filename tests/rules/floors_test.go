@@ -123,6 +123,8 @@ var layers = []layer{
 	{name: "demo", packages: []string{"apps/demo"}, allowed: []string{clients, connectors}},
 	{name: "work of commands", packages: []string{"apps/(security|segment|bench|commandpage)"},
 		allowed: []string{clients, "persistence/.*", messages, "actors/broker/(access|image)"}},
+	{name: "salvage", packages: []string{"apps/salvage"},
+		allowed: []string{clients, "apps/segment", "persistence/record", messages}},
 	{name: "plans of apply", packages: []string{"apps/apply/plan"}, forbidden: environment, actor: true,
 		allowed: []string{clients, messages, "apps/(security|manifest)", "apps/connect/rest/client",
 			"internal/placement"}},

@@ -1,4 +1,4 @@
-package main
+package salvage
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/client/manifest"
@@ -17,33 +16,30 @@ import (
 
 // refuseState keeps old records from replacing Troupe's own state. A topic that has never had a
 // record has none to lose, and may be rebuilt from segments.
-func (f *salvageFlags) refuseState(ctx context.Context, w *salvageWriter) error {
-	if f.force {
-		return nil
-	}
-	a := kadm.NewClient(w.client)
-	state, remedy := protocol.StateOf(w.topic), "Clients continue from the present state"
+func (w *Writer) refuseState(ctx context.Context) error {
+	a, topic := kadm.NewClient(w.client), w.target.Topic
+	state, remedy := protocol.StateOf(topic), "Clients continue from the present state"
 	switch {
-	case w.topic == message.SchemasTopic:
+	case topic == message.SchemasTopic:
 		remedy = "Their IDs may be taken: add the missing schemas with 'troupe schema register'"
 	case state != "":
-	case isWorkersTopic(ctx, a, w.topic):
+	case isWorkersTopic(ctx, a, topic):
 		state = "the state of connectors"
 		remedy = "Repeat any lost changes with 'troupe connect'"
-	case f.isApplicationsTopic(ctx, w.topic):
+	case w.isApplicationsTopic(ctx, topic):
 		state = "the state of a stream application"
 		remedy = "Salvage the application's input topics instead"
 	default:
 		return nil
 	}
-	ends, err := a.ListEndOffsets(ctx, w.topic)
+	ends, err := a.ListEndOffsets(ctx, topic)
 	isEmpty := errors.Join(err, ends.Error()) == nil && len(ends) > 0
 	ends.Each(func(end kadm.ListedOffset) { isEmpty = isEmpty && end.Offset == 0 })
 	if isEmpty {
 		return nil
 	}
 	return fmt.Errorf("%s holds %s, and old records would corrupt it. %s. To read the records, write them to "+
-		"another topic. --force skips this check", w.topic, state, remedy)
+		"another topic", topic, state, remedy)
 }
 
 // isWorkersTopic reports whether a topic is one of the three of a group of connector workers.
@@ -59,20 +55,19 @@ func isWorkersTopic(ctx context.Context, a *kadm.Client, topic string) bool {
 
 // isApplicationsTopic reports whether a topic is a manifest that the user may read, or is claimed
 // by one.
-func (f *salvageFlags) isApplicationsTopic(ctx context.Context, topic string) bool {
+func (w *Writer) isApplicationsTopic(ctx context.Context, topic string) bool {
 	suffixes := []string{manifest.TopicOf(""), "-" + manifest.Changelog, "-" + manifest.Repartition}
 	if !slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(topic, suffix) }) {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
+	ctx, cancel := context.WithTimeout(ctx, w.target.Patience)
 	defer cancel()
-	open := manifest.Client(func(more ...kgo.Opt) (*kgo.Client, error) { return f.dial(ctx, more...) })
 	claims := func(e manifest.Entry) bool { return e.Topic == topic }
 	for i, c := range topic {
 		if c != '-' {
 			continue
 		}
-		m, err := open.Read(ctx, topic[:i])
+		m, err := w.dial.Read(ctx, topic[:i])
 		if err == nil && (topic == manifest.TopicOf(m.App) || slices.ContainsFunc(m.Claims(), claims)) {
 			return true
 		}
