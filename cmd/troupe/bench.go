@@ -38,6 +38,7 @@ type benchFlags struct {
 	acks        string
 	linger      time.Duration
 	batch       int32
+	force       bool
 }
 
 func newBenchOf(kind, short string, rate int, run func(bench.Load, context.Context) (bench.Result, error)) *cobra.Command {
@@ -64,6 +65,7 @@ func newBenchOf(kind, short string, rate int, run func(bench.Load, context.Conte
 	f.StringVar(&m.acks, "acks", "all", "all, 1 or 0")
 	f.Var(when.Flag(&m.linger, 0), "linger", "how long a producer waits to fill a batch")
 	f.Int32Var(&m.batch, "batch-bytes", 1_000_000, "maximum batch size in bytes")
+	f.BoolVar(&m.force, "force", false, "write to the topic even if it has other records")
 	return c
 }
 
@@ -92,9 +94,13 @@ func (m *benchFlags) createTopic(ctx context.Context, c *cobra.Command) error {
 		}
 		m.Options = append(options, kgo.ProducerBatchMaxBytes(m.batch), kgo.ProducerLinger(m.linger), kgo.MaxBufferedRecords(100_000))
 	}
-	return m.withAdmin(ctx, func(a *kadm.Client) error {
-		r, err := a.CreateTopic(ctx, m.partitions, m.replicas, nil, m.Topic)
+	return m.withClient(ctx, func(client *kgo.Client) error {
+		r, err := kadm.NewClient(client).CreateTopic(ctx, m.partitions, m.replicas, nil, m.Topic)
 		if errors.Is(err, kerr.TopicAlreadyExists) {
+			if c.Name() != "fetch" && !m.force && bench.HasOtherRecords(ctx, client, m.Topic) {
+				return fmt.Errorf("%s has other records, and its consumers would get random bytes: "+
+					"name another --topic, or add --force", m.Topic)
+			}
 			if c.Flags().Changed("partitions") || c.Flags().Changed("replicas") {
 				printEscaped(c.ErrOrStderr(), "warning: %s exists, and keeps its partitions and replicas\n", m.Topic)
 			}
