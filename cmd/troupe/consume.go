@@ -20,11 +20,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/apps/console/records/filter"
-	"github.com/troupe-broker/troupe/apps/recordfile"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/client/polling"
-	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
 // consumeFlags are the flags of the command.
@@ -75,6 +73,7 @@ setting share.auto.offset.reset. --until-end ends when no record is ready or in 
 
 If a schema registry is configured, keys and values with a schema id are printed as JSON. One that cannot be decoded is printed as it is
 stored, and the first such record causes a warning. --json adds key_schema_id and value_schema_id, or key_error and value_error.
+If none is configured, a terminal and a search such as --filter use the cluster's own registry.
 'troupe produce --json' writes the output of --json back to a topic.`,
 		RunE: func(c *cobra.Command, args []string) error { return s.run(c, args[0]) },
 	}
@@ -135,21 +134,17 @@ func (s *consumeFlags) run(c *cobra.Command, topic string) error {
 	if err := s.checkQueueFlags(c); err != nil {
 		return err
 	}
-	decoder, err := s.decoder(topic, c.ErrOrStderr())
-	if err != nil {
-		return err
-	}
 	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	ctx, unread := whileRead(ctx, c.OutOrStdout())
 	defer unread()
-	if decoder != nil {
-		decoder.IsExact = s.exact
-		format = format.decoding(ctx, decoder, formatName, asJSON)
+	format, registry, err := s.withRegistry(ctx, c, topic, format, formatName, asJSON)
+	if err != nil {
+		return err
 	}
 	format = format.forOutput(c.OutOrStdout())
 	r := &recordPrinter{remaining: s.count, limited: s.count > 0, out: bufio.NewWriterSize(c.OutOrStdout(), 1<<16), format: format}
-	r.search, err = s.newSearch(ctx, c, topic)
+	r.search, err = s.newSearch(ctx, c, topic, registry)
 	if err != nil {
 		return err
 	}
@@ -166,31 +161,6 @@ func (s *consumeFlags) run(c *cobra.Command, topic string) error {
 		}
 		return errors.Join(err, r.out.Flush())
 	})
-}
-
-// decoder returns nil if records are printed as they are stored.
-func (s *consumeFlags) decoder(topic string, problems io.Writer) (*recordfile.Decoder, error) {
-	if s.raw {
-		return nil, nil
-	}
-	if _, err := s.configured(); err != nil {
-		return nil, err
-	}
-	client, err := s.registry.open()
-	if errors.Is(err, errNoRegistry) && s.registry.context == "" {
-		return nil, nil
-	}
-	// properties that were written for other programs must not stop this one
-	if err != nil && s.registry.url+s.registry.context+os.Getenv(rest.Variable) == "" {
-		printEscaped(problems, "troupe: warning: records are printed as they are stored: %v\n", err)
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	return recordfile.NewDecoder(client, s.registry.qualify(topic), func(err error) {
-		printEscaped(problems, "troupe: warning: %v\n", withRegistryRemedy(err))
-	}), nil
 }
 
 // begin reads as a member of a group, or from partitions.

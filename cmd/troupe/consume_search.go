@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	"errors"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -25,31 +25,31 @@ func (s *searchFlags) flags(c *cobra.Command) {
 	f.StringVar(&s.CEL, "filter", "", "only records for which this CEL `expression` is true, such as 'value.total > 100'")
 }
 
+var searchFlagNames = []string{"record-key", "header", "contains", "filter"}
+
+func (*searchFlags) isGiven(c *cobra.Command) bool {
+	return slices.ContainsFunc(searchFlagNames, c.Flags().Changed)
+}
+
 // newSearch returns nil if all records are printed.
-func (s *consumeFlags) newSearch(ctx context.Context, c *cobra.Command, topic string) (*filter.Search, error) {
-	isWanted := false
-	for _, name := range []string{"record-key", "header", "contains", "filter"} {
+func (s *consumeFlags) newSearch(ctx context.Context, c *cobra.Command, topic string,
+	registry func() (*rest.Client, error)) (*filter.Search, error) {
+	if !s.search.isGiven(c) {
+		return nil, nil
+	}
+	for _, name := range searchFlagNames {
 		switch f := c.Flags().Lookup(name); {
 		case !f.Changed:
-			continue
 		case f.Value.String() == "":
 			return nil, usagef("--%s is empty", name)
 		case s.group+s.queue != "":
 			return nil, usagef("--%s does not go with --group or --queue, which would lose the other records", name)
 		}
-		isWanted = true
-	}
-	if !isWanted {
-		return nil, nil
 	}
 	var headers []filter.Header
 	for _, h := range s.search.headers {
 		name, value, hasValue := strings.Cut(h, "=")
 		headers = append(headers, filter.Header{Name: name, Value: value, IsAnyValue: !hasValue})
-	}
-	registry := s.registry.open
-	if s.raw {
-		registry = func() (*rest.Client, error) { return nil, errors.New("--raw is given") }
 	}
 	search, err := filter.NewSearch(ctx, s.search.Conditions, headers, s.registry.qualify(topic), registry)
 	if err != nil {

@@ -3,14 +3,12 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/term"
 
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
@@ -50,7 +48,7 @@ func (w escapingWriter) Write(p []byte) (int, error) {
 // forOutput returns a format that escapes records if they go to a terminal. Files and programs get
 // them as they are.
 func (f format) forOutput(out io.Writer) format {
-	if file, ok := out.(*os.File); !ok || !term.IsTerminal(int(file.Fd())) {
+	if !isTTY(out) {
 		return f
 	}
 	return func(w io.Writer, r *kgo.Record) error { return f(escapingWriter{w}, r) }

@@ -68,19 +68,21 @@ func table(out io.Writer, head string, fill func(row func(cells ...any))) error 
 }
 
 // isTerminal reports whether the output is a terminal that may have colours and progress bars.
-func isTerminal(out io.Writer) bool {
-	f, ok := out.(*os.File)
-	return ok && term.IsTerminal(int(f.Fd())) && os.Getenv("NO_COLOR") == ""
+func isTerminal(out io.Writer) bool { return isTTY(out) && os.Getenv("NO_COLOR") == "" }
+
+// isTTY reports whether an input or an output is any terminal.
+func isTTY(stream any) bool {
+	f, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
 }
 
 // confirmed asks a question if the input is a terminal. Otherwise it reports true.
 func confirmed(c *cobra.Command, question string) bool {
-	in, ok := c.InOrStdin().(*os.File)
-	if !ok || !term.IsTerminal(int(in.Fd())) {
+	if !isTTY(c.InOrStdin()) {
 		return true
 	}
 	printEscaped(c.ErrOrStderr(), "%s [y/N] ", question)
-	answer, _ := bufio.NewReader(in).ReadString('\n')
+	answer, _ := bufio.NewReader(c.InOrStdin()).ReadString('\n')
 	word := strings.ToLower(strings.TrimSpace(answer))
 	return word == "y" || word == "yes"
 }

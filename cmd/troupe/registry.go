@@ -25,6 +25,8 @@ type registryFlags struct {
 	// open returns the client, and sends no request. It fails with errNoRegistry if nothing names a
 	// registry.
 	open func() (*rest.Client, error)
+	// openAt is open with URLs that count if nothing else names a registry.
+	openAt func(fallback string) (*rest.Client, error)
 }
 
 var errNoRegistry = usagef("no schema registry is named: add --registry HOST:PORT, set $%s, "+
@@ -35,12 +37,14 @@ func (r *registryFlags) flag(c *cobra.Command, cluster *clusterAddress, login fu
 	c.Flags().StringVar(&r.url, "registry", "", "the `URL` or HOST:PORT of a schema registry, or a comma-separated list; defaults to $"+
 		rest.Variable+" or schema.registry.url in the client's properties")
 	c.Flags().StringVar(&r.context, "context", "", "the `name` of the schema context to use for IDs and unqualified subjects")
-	r.open = sync.OnceValues(func() (*rest.Client, error) {
+	r.open = sync.OnceValues(func() (*rest.Client, error) { return r.openAt("") })
+	r.openAt = func(fallback string) (*rest.Client, error) {
 		s, err := cluster.settings()
 		if err != nil {
 			return nil, err
 		}
-		client, err := rest.Open(rest.Config{URL: withHost(r.url), Kafka: s.address, Properties: login(s.properties)})
+		client, err := rest.Open(rest.Config{URL: withHost(r.url), Fallback: fallback, Kafka: s.address,
+			Properties: login(s.properties)})
 		switch {
 		case errors.Is(err, rest.ErrNoURL):
 			return nil, errNoRegistry
@@ -48,7 +52,7 @@ func (r *registryFlags) flag(c *cobra.Command, cluster *clusterAddress, login fu
 			return nil, usageError{errors.New(cluster.login.nameRegistryFlags(err.Error()))}
 		}
 		return client, nil
-	})
+	}
 }
 
 // withHost completes ":8081" and "8081", as the server's flag is written.
