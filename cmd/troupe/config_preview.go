@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"os"
 	"slices"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/term"
 
 	"github.com/troupe-broker/troupe/apps/apply"
 	"github.com/troupe-broker/troupe/sdk/admin"
@@ -54,9 +52,8 @@ func (f *alterFlags) alter(c *cobra.Command, client *kgo.Client, s configTarget,
 			return err
 		}
 	}
-	if err == nil { // a cluster that does not answer has delayed the change enough
-		warnOfRisk(c, client, s, changes)
-	}
+	// A cluster that does not answer has delayed the change enough.
+	isRisky := err == nil && warnOfRisk(c, client, s, changes)
 	if f.dryRun && !f.json {
 		printPreview(c.OutOrStdout(), p, len(p.Topics))
 		if len(p.Topics)+len(p.Unknown) == 0 {
@@ -66,7 +63,7 @@ func (f *alterFlags) alter(c *cobra.Command, client *kgo.Client, s configTarget,
 	}
 	if !f.dryRun && len(changes) > 0 {
 		printPreview(c.ErrOrStderr(), p, previewTopicsMax)
-		if f.asks(c, p) && !confirmed(c, "Change the settings?") {
+		if (isRisky || losesRecords(p)) && f.mayAsk(c) && !confirmed(c, "Change the settings?") {
 			return errors.New("nothing is changed")
 		}
 		if err := s.alter(c.Context(), client, changes); err != nil {
@@ -95,10 +92,10 @@ func (f *alterFlags) preview(ctx context.Context, client *kgo.Client, s configTa
 
 // warnOfRisk prints apply's warning of losses that the retention preview does not measure. It is
 // silent if the settings cannot be read, since the change itself needs no such right.
-func warnOfRisk(c *cobra.Command, client *kgo.Client, s configTarget, changes []kadm.AlterConfig) {
+func warnOfRisk(c *cobra.Command, client *kgo.Client, s configTarget, changes []kadm.AlterConfig) (hasWarned bool) {
 	name := cmp.Or(s.topic, s.group)
 	if name == "" || len(changes) == 0 {
-		return
+		return false
 	}
 	kind := kmsg.ConfigResourceTypeTopic
 	if s.group != "" {
@@ -106,9 +103,11 @@ func warnOfRisk(c *cobra.Command, client *kgo.Client, s configTarget, changes []
 	}
 	ctx, cancel := context.WithTimeout(c.Context(), previewTimeout)
 	defer cancel()
-	if risk, _ := apply.ReadRisk(ctx, client, kind, name, valuesOfChanges(changes)); risk != "" {
+	risk, _ := apply.ReadRisk(ctx, client, kind, name, valuesOfChanges(changes))
+	if risk != "" {
 		printEscaped(c.ErrOrStderr(), "%s: %s\n", name, risk)
 	}
+	return risk != ""
 }
 
 func valuesOfChanges(changes []kadm.AlterConfig) map[string]*string {
@@ -122,18 +121,11 @@ func valuesOfChanges(changes []kadm.AlterConfig) map[string]*string {
 // mayAsk reports whether a person would see a question, and has not answered it with --yes.
 func (f *alterFlags) mayAsk(c *cobra.Command) bool { return !f.yes && printsToTerminal(c) }
 
-func printsToTerminal(c *cobra.Command) bool {
-	for _, out := range []io.Writer{c.OutOrStdout(), c.ErrOrStderr()} {
-		if file, ok := out.(*os.File); !ok || !term.IsTerminal(int(file.Fd())) {
-			return false
-		}
-	}
-	return true
-}
+func printsToTerminal(c *cobra.Command) bool { return isTTY(c.OutOrStdout()) && isTTY(c.ErrOrStderr()) }
 
-// asks reports whether records are at stake, and a person would see the question.
-func (f *alterFlags) asks(c *cobra.Command, p *admin.RetentionPreview) bool {
-	return f.mayAsk(c) && slices.ContainsFunc(p.Topics, func(l admin.RetentionLoss) bool {
+// losesRecords reports whether records are at stake.
+func losesRecords(p *admin.RetentionPreview) bool {
+	return slices.ContainsFunc(p.Topics, func(l admin.RetentionLoss) bool {
 		return l.Records > 0 || (l.Compacts && l.Total > 0) || len(p.Unknown) > 0
 	})
 }

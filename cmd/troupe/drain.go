@@ -35,7 +35,8 @@ partition continues with one replica fewer, but not with fewer than its min.insy
 			})
 		},
 	})
-	c.Flags().BoolVar(&force, "force", false, "reduce a partition's replica count if no other node can take its replica")
+	c.Flags().BoolVar(&force, "force", false,
+		"if no other node can take a replica, reduce the replica count, or purge a deleted topic")
 	c.Flags().BoolVar(&wait, "wait", false, "wait until everything has moved, and show how much is left")
 	return c
 }

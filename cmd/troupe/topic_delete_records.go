@@ -23,7 +23,8 @@ import (
 
 func newTopicDeleteRecords() *cobra.Command {
 	var b clientFlags
-	return b.attach(&cobra.Command{
+	var dryRun bool
+	c := b.attach(&cobra.Command{
 		Use: "delete-records POSITION...", Short: "Delete records before an offset or time, or purge a topic", Args: cobra.MinimumNArgs(1),
 		Long: `Delete records before an offset or time, or purge a topic. This cannot be undone. The record at the position itself is kept.
 
@@ -31,7 +32,7 @@ A position is TOPIC/PARTITION=PLACE, or TOPIC=PLACE for all partitions of a topi
 stay), a time like 2026-11-20T12:00:00Z or @1795176000000, or how long ago, like 1h30m. An offset beyond the end is refused, and so
 is a time in the future. An open transaction is never cut: end and -N stop before it, and another place after its beginning is refused.
 The result is printed for each partition.`,
-		Example: `  troupe topic delete-records orders/3=1500
+		Example: `  troupe topic delete-records orders/3=1500 --dry-run
   troupe topic delete-records orders=end`,
 		RunE: func(c *cobra.Command, args []string) error {
 			var cuts []recordCut
@@ -54,12 +55,18 @@ The result is printed for each partition.`,
 				if err := spareOpenTransactions(c, a, cuts, before); err != nil {
 					return err
 				}
-				deleted := offsets.DeleteBefore(c.Context(), a, before)
+				apply := offsets.DeleteBefore
+				if dryRun {
+					apply = offsets.PreviewDeletion
+				}
+				deleted := apply(c.Context(), a, before)
 				err = b.printDeletions(c, bounds, deleted)
 				return cmp.Or(explainProtection(c.Context(), a, deleted), err)
 			})
 		},
 	})
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be deleted, and delete nothing")
+	return c
 }
 
 // explainProtection returns the cause if a protected topic has refused a deletion. The response to
@@ -72,14 +79,7 @@ func explainProtection(ctx context.Context, a *kadm.Client, deleted kadm.DeleteR
 			continue
 		}
 		last = d.Topic
-		settings := map[string]string{}
-		described, _ := a.DescribeTopicConfigs(ctx, d.Topic) // without them, the code must do
-		for _, r := range described {
-			for _, s := range r.Configs {
-				settings[s.Key] = s.MaybeValue()
-			}
-		}
-		if why := protocol.WhyProtected(d.Topic, settings); why != "" {
+		if why := protocol.WhyProtected(d.Topic, offsets.TopicSettings(ctx, a, d.Topic)); why != "" {
 			return fault.WithBrokerMessage(d.Err, "The deletion is refused, because "+why+".")
 		}
 	}
@@ -104,8 +104,8 @@ func (p *printer) printDeletions(c *cobra.Command, bounds map[string]*offsets.Bo
 		if d.Err != nil {
 			row.Problem = d.Err.Error()
 		} else {
-			row.Start = d.LowWatermark
-			row.Deleted = max(row.Start-row.OldStart, 0)
+			row.Start = max(d.LowWatermark, row.OldStart)
+			row.Deleted = row.Start - row.OldStart
 		}
 		rows = append(rows, row)
 	}

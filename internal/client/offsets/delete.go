@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 const (
@@ -38,6 +40,39 @@ func DeleteBefore(ctx context.Context, a *kadm.Client, before kadm.Offsets) kadm
 			return results
 		}
 	}
+}
+
+// PreviewDeletion returns the results of [DeleteBefore] as far as the topics' settings decide them.
+// It deletes nothing, and checks no rights.
+func PreviewDeletion(ctx context.Context, a *kadm.Client, before kadm.Offsets) kadm.DeleteRecordsResponses {
+	results := kadm.DeleteRecordsResponses{}
+	for topic, partitions := range before {
+		var refusal error
+		settings := TopicSettings(ctx, a, topic)
+		policy := settings["cleanup.policy"]
+		isOnlyCompacted := strings.Contains(policy, "compact") && !strings.Contains(policy, "delete")
+		if isOnlyCompacted || protocol.WhyProtected(topic, settings) != "" {
+			refusal = kerr.PolicyViolation
+		}
+		results[topic] = map[int32]kadm.DeleteRecordsResponse{}
+		for p, o := range partitions {
+			results[topic][p] = kadm.DeleteRecordsResponse{Topic: topic, Partition: p, LowWatermark: o.At, Err: refusal}
+		}
+	}
+	return results
+}
+
+// TopicSettings returns the settings in force, which explain a refused deletion. It returns none if
+// they cannot be read.
+func TopicSettings(ctx context.Context, a *kadm.Client, topic string) map[string]string {
+	settings := map[string]string{}
+	described, _ := a.DescribeTopicConfigs(ctx, topic)
+	for _, r := range described {
+		for _, s := range r.Configs {
+			settings[s.Key] = s.MaybeValue()
+		}
+	}
+	return settings
 }
 
 // tryDeletion stores the results of one attempt, and returns the offsets that are worth another.
