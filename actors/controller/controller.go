@@ -121,7 +121,7 @@ type Controller struct {
 	// waitingForLeader are requests that wait until there is a leader.
 	waitingForLeader []request
 	// forwarded are requests in flight to the leader.
-	forwarded map[stage.RequestID]request
+	forwarded map[stage.RequestID]forward
 	// forwardedReplies are by ascending number.
 	forwardedReplies []forwardedReply
 	// readIndexWaiters are by ascending number. There are none unless this node leads.
@@ -207,7 +207,7 @@ type tick struct{}
 // New returns a controller that has yet to read its log.
 func New(o Options) *Controller {
 	return &Controller{opts: o.withDefaults(), image: image.Empty(), appraiser: newAppraiser(),
-		divergedFrom: message.NoNode, forwarded: map[stage.RequestID]request{},
+		divergedFrom: message.NoNode, forwarded: map[stage.RequestID]forward{},
 		sentSnapshots: map[stage.RequestID]uint64{}, peers: map[message.NodeID]*peer{}, requestedDirectories: map[message.NodeID]message.TopicID{}}
 }
 
@@ -277,9 +277,11 @@ func (k *Controller) Receive(c stage.Context) {
 
 // receiveRequest handles requests and the answers to forwarded ones.
 func (k *Controller) receiveRequest(c stage.Context, m any) {
-	if r, found := k.forwarded[c.Answers()]; found {
+	if f, found := k.forwarded[c.Answers()]; found {
 		delete(k.forwarded, c.Answers())
-		k.handleForwardedReply(c, r, m)
+		if !f.isTakenBack {
+			k.handleForwardedReply(c, f.request, m)
+		}
 		return
 	}
 	if k.appraiser.receive(c) {

@@ -161,6 +161,7 @@ func (k *Controller) roleChanged(c stage.Context, s *raft.SoftState) {
 	}
 	if s.Lead != raft.None {
 		k.leaderless = 0
+		k.takeBackForwarded(nodeID(s.Lead))
 	}
 	k.image = k.image.WithLeader(nodeID(s.Lead))
 	k.sendImage(c, []image.Change{})

@@ -252,6 +252,39 @@ func TestAForwardedRequestReturnsToTheLeader(t *testing.T) {
 	w.unhurt()
 }
 
+// A frozen leader keeps its connections. Its successor answers what was forwarded to it, and the
+// copy that it finds when it thaws has no effect.
+func TestARequestToAFrozenLeaderIsCarriedOutOnce(t *testing.T) {
+	w := three(t, controller.Options{})
+	w.pass(3 * time.Second)
+	old := w.image(1).Leader
+	sender := others(old, 1, 2, 3)[0]
+	w.create(sender, "T", 1)
+	var unread []envelope
+	w.lose = func(l envelope) bool {
+		_, isRequest := l.msg.(*message.DeleteTopics)
+		if isRequest && l.to.Node == old {
+			unread = append(unread, l)
+		}
+		return (l.to.Node == old) != (l.from.Address.Node == old) && l.from.Address.Kind == message.KindController
+	}
+	began := w.now
+	id := w.send(message.ControllerAt(sender), &message.DeleteTopics{Topics: []message.TopicRef{{Name: "T"}}})
+	w.run("an answer", func() bool { return w.answers[id] != nil })
+	deleted, isAnswered := w.answers[id].(*message.TopicsDeleted)
+	if !isAnswered || deleted.Results[0].Code != message.OK || w.now.Sub(began) > 10*time.Second || len(unread) != 1 {
+		t.Fatalf("after %v and %d requests to the old leader: %+v", w.now.Sub(began), len(unread), w.answers[id])
+	}
+	w.create(sender, "T", 1)
+	w.lose = nil
+	w.queue = append(w.queue, unread...)
+	w.pass(10 * time.Second)
+	if w.image(sender).Topic("T") == nil {
+		t.Error("the new topic was deleted")
+	}
+	w.unhurt()
+}
+
 // TestALostConnectionCausesNoElection checks that a lost connection between a follower and the
 // leader causes no election, because the others are still connected to the leader.
 func TestALostConnectionCausesNoElection(t *testing.T) {

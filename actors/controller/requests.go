@@ -43,10 +43,10 @@ func (k *Controller) handleRequest(c stage.Context, r request) {
 	}
 	switch {
 	case to != message.NoNode:
-		k.forwarded[c.Ask(message.ControllerAt(to), r.msg, forwardTimeout)] = r
+		k.forwarded[c.Ask(message.ControllerAt(to), r.msg, forwardTimeout)] = forward{request: r, to: to}
 	case refusal != nil:
 		c.Answer(r.caller, refusal)
-	case k.followsOther(c): // the sender's node leads now
+	case k.followsOther(c): // the sender's node leads now, or finds the leader by itself
 		c.Answer(r.caller, &message.SenderLeads{})
 	case len(k.waitingForLeader) < waitingForLeaderMax:
 		k.waitingForLeader = append(k.waitingForLeader, r)
@@ -57,11 +57,12 @@ func (k *Controller) handleRequest(c stage.Context, r request) {
 
 // forwardTarget returns the node to which a request is forwarded, NoNode if there is none.
 //
-// That is the leader, unless the request comes from there. A node that knows no leader because it
-// is outside of the quorum, or may have been removed from it, tries its contacts in turn.
+// That is the leader, unless the request comes from there or may have been taken back. A node that
+// knows no leader because it is outside of the quorum, or may have been removed from it, tries its
+// contacts in turn.
 func (k *Controller) forwardTarget(c stage.Context, r request) message.NodeID {
 	switch leader := k.leader(); {
-	case k.raft == nil || leader == c.Self().Node || leader == r.caller.Address.Node:
+	case k.raft == nil || leader == c.Self().Node || leader == r.caller.Address.Node || k.mayBeTakenBack(c, r):
 		return message.NoNode
 	case leader != message.NoNode || k.isMisdirected(c, r) || k.isMember(k.raftID) && !(k.maybeRemoved() && isOwnRegistration(c, r)):
 		return leader

@@ -58,8 +58,8 @@ type Reassignment struct {
 // UnregisterBroker removes a fenced node from the cluster. Results answers it.
 type UnregisterBroker struct{ Node NodeID }
 
-// SenderLeads answers a request that was forwarded to a controller which takes the sender itself
-// for the leader of the metadata quorum. The sender has to decide on the request.
+// SenderLeads returns a forwarded request from a controller that does not lead the metadata quorum.
+// The sender leads, or knows who does as a member.
 type SenderLeads struct{}
 
 // PrepareShutdown asks a node's broker actor for a controlled shutdown: other replicas are to lead
