@@ -16,6 +16,7 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"golang.org/x/net/http/httpguts"
@@ -96,8 +97,11 @@ func (s *Service) Check(ctx context.Context) error {
 
 // Run implements Runner. The request has no GetBody, so the transport does not repeat it.
 func (s *Service) Run(ctx context.Context, job Job) error {
-	var isConnected atomic.Bool
-	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { isConnected.Store(true) }}
+	var isConnected, isSent atomic.Bool
+	trace := &httptrace.ClientTrace{
+		GotConn:      func(httptrace.GotConnInfo) { isConnected.Store(true) },
+		WroteRequest: func(sent httptrace.WroteRequestInfo) { isSent.Store(sent.Err == nil) },
+	}
 	request := &http.Request{Method: http.MethodPost, URL: s.url, Header: headerOf(job)}
 	if len(job.Value) > 0 {
 		request.Body = io.NopCloser(bytes.NewReader(job.Value))
@@ -107,6 +111,8 @@ func (s *Service) Run(ctx context.Context, job Job) error {
 	switch {
 	case err != nil && !isConnected.Load():
 		return fmt.Errorf("%w: %v", errNotStarted, err)
+	case err != nil && response == nil && ctx.Err() == nil && (!isSent.Load() || isReset(err)):
+		return busyError{error: fmt.Errorf("%w: %v", errUnread, err), mayBeFailure: true}
 	case err != nil:
 		return cmp.Or(context.Cause(ctx), fmt.Errorf("%w: %v", errBroken, err))
 	case response.StatusCode/100 == 2:
@@ -118,6 +124,11 @@ func (s *Service) Run(ctx context.Context, job Job) error {
 		delay.For(ctx, gatewayPause)
 	}
 	return err
+}
+
+// isReset reports whether the service has closed a connection on which it had not read everything.
+func isReset(err error) bool {
+	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
 // errorOf returns the meaning of a response that is no success.

@@ -3,6 +3,7 @@ package work
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 
 	"golang.org/x/sync/semaphore"
@@ -42,6 +43,17 @@ func (s *suspects) admit(ctx context.Context, id string) (done func(error), err 
 		s.noteResult(id, result)
 		s.slots.Release(slots)
 	}, s.slots.Acquire(ctx, slots)
+}
+
+// blameForOutage returns the error of a job that was left unread by a service which is gone now.
+// That is no failure, unless the job ran alone: its beginning may be what crashes the service.
+func (s *suspects) blameForOutage(id string, cause error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.breaks[id] >= aloneAfter {
+		return fmt.Errorf("%w: %v", errBroken, cause)
+	}
+	return fmt.Errorf("%w: %w: %v", errNotStarted, errBroken, cause)
 }
 
 func (s *suspects) noteResult(id string, result error) {

@@ -14,9 +14,12 @@ type busyError struct {
 	error
 	// retryAfter is 0 if the service has named no time.
 	retryAfter time.Duration
-	// mayBeFailure is set for a 503 that names no time, which services also send if a job fails.
+	// mayBeFailure is set for a refusal that services also give if a job fails: a 503 that names no
+	// time, or a request that was left unread.
 	mayBeFailure bool
 }
+
+func (e busyError) Unwrap() error { return e.error }
 
 // throttle makes jobs wait for their turns, as its pace decides.
 type throttle struct {

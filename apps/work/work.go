@@ -35,6 +35,9 @@ var (
 	errNotStarted = errors.New("the job was not started")
 	// errBroken marks the error of a job during which the runner may have crashed.
 	errBroken = errors.New("the connection ended without a response")
+	// errUnread marks the error of a request that the service has not read to its end. That happens
+	// to the requests in its backlog when it stops, and to a large one that it refuses at once.
+	errUnread = errors.New("the service closed the connection before it had read the job")
 )
 
 const (
@@ -159,6 +162,9 @@ func (w *Worker) handle(locked context.Context, m membership, job Job) error {
 		}
 		began := time.Now()
 		err = w.runInTime(running, job)
+		if errors.Is(err, errUnread) && w.check(running) != nil {
+			err = w.suspects.blameForOutage(id, err)
+		}
 		outcome := Outcome{ID: id, Attempt: job.Attempt, Seconds: time.Since(began).Seconds()}
 		isSingledOut := w.throttle.noteResult(&turn, err)
 		if err != nil {
