@@ -37,6 +37,11 @@ type Group[V any] struct {
 	// PauseAfter is how many records must fail, while none succeeds, to count as an outage. The group
 	// then gives up no record and pauses until a probe succeeds. With 0 it never pauses.
 	PauseAfter int
+	// OutageTimeout is how long after its first failure a record is retried beyond Retries, as long as
+	// no other record succeeds. It covers outages with fewer than PauseAfter records. With 0 it is 5
+	// minutes, unless Retries or Backoff are below their defaults or PauseAfter is 0. A negative
+	// value turns it off.
+	OutageTimeout time.Duration
 	// Timeout is when the context of a handler ends. If the handler does not return soon after, the
 	// member ends with an error that names it. With 0 there is no limit.
 	Timeout time.Duration
@@ -71,8 +76,9 @@ func (t *Topic[V]) Group(name string) *Group[V] {
 
 // NewGroup returns a consumer group that reads several topics with one codec.
 func NewGroup[V any](c *Client, name string, codec Codec[V], topics ...string) *Group[V] {
-	return &Group[V]{Parallel: 64, Retries: defaultRetries, Backoff: 100 * time.Millisecond, PauseAfter: 3, Timeout: 5 * time.Minute,
-		topic: NewTopic(c, "", codec), name: name, topics: slices.Clone(topics), members: &members{}}
+	return &Group[V]{Parallel: 64, Retries: defaultRetries, Backoff: defaultBackoff, PauseAfter: 3,
+		Timeout: 5 * time.Minute, topic: NewTopic(c, "", codec), name: name, topics: slices.Clone(topics),
+		members: &members{}}
 }
 
 // NewPatternGroup returns a consumer group that reads all topics whose whole name matches a regular
@@ -163,7 +169,7 @@ func (g *Group[V]) Transact(ctx context.Context, handle func(tx context.Context,
 
 func (g *Group[V]) config() memberConfig {
 	return memberConfig{client: g.topic.client, group: g.name, topics: g.topics, pattern: g.pattern, members: g.members,
-		parallel: max(1, g.Parallel), timeout: g.Timeout, retries: retryPolicy{limit: g.Retries, backoff: g.Backoff, pauseAfter: g.PauseAfter},
+		parallel: max(1, g.Parallel), timeout: g.Timeout, retries: g.retryPolicy(),
 		deadLetters: g.DeadLetters, transactionalID: g.TransactionalID, onAssigned: g.OnAssigned, onRevoked: g.OnRevoked, options: g.Options}
 }
 

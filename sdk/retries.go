@@ -18,6 +18,9 @@ type retryState struct {
 	successes int
 	// alone is true if the next records succeeded when this one first failed.
 	alone bool
+	// outlived is true if a later job had succeeded at the record's last failure. The next attempt
+	// then begins after proof that the handler works.
+	outlived bool
 	// outages counts the outages that the record has waited for.
 	outages int
 	// reason is set when the record is due for the dead letters.
@@ -28,10 +31,15 @@ type retryState struct {
 //
 // If several records fail and none succeeds, the fault is not theirs. That is an outage: they are
 // held instead of given up, and a few probes look for its end.
+//
+// A quiet service has too few records for that. If its only record fails while the database
+// restarts, nothing shows whose fault that is. So the record is given up only once it has failed
+// after another's success, or for outageTimeout.
 type retryPolicy struct {
-	limit      int
-	backoff    time.Duration
-	pauseAfter int
+	limit         int
+	backoff       time.Duration
+	pauseAfter    int
+	outageTimeout time.Duration
 
 	successes int
 	lastJob   int       // the latest job that has succeeded
@@ -50,7 +58,9 @@ const (
 	// backoffMax is the longest pause before a retry.
 	backoffMax = 10 * time.Second
 	// defaultRetries is also the number after which a group with more retries looks for an outage.
-	defaultRetries = 8
+	defaultRetries       = 8
+	defaultBackoff       = 100 * time.Millisecond
+	defaultOutageTimeout = 5 * time.Minute
 	// meanwhile is how near to a failure a success must be to show that there was no outage.
 	meanwhile = time.Second
 	// outagesMax is how many outages a record can wait for. If it never succeeds between them, when
@@ -59,6 +69,16 @@ const (
 	// suspectsMax is how many records in a row one success can show to be at fault.
 	suspectsMax = 1000
 )
+
+// retryPolicy returns the policy for a member. A program that has shortened the retries wants its
+// dead letters soon, so it gets no default for OutageTimeout.
+func (g *Group[V]) retryPolicy() retryPolicy {
+	r := retryPolicy{limit: g.Retries, backoff: g.Backoff, pauseAfter: g.PauseAfter, outageTimeout: g.OutageTimeout}
+	if g.OutageTimeout == 0 && g.PauseAfter > 0 && g.Retries >= defaultRetries && g.Backoff >= defaultBackoff {
+		r.outageTimeout = defaultOutageTimeout
+	}
+	return r
+}
 
 // step is what follows a failure.
 type step int
@@ -74,13 +94,16 @@ const (
 func (r *retryPolicy) failed(j *job, err error, now time.Time) step {
 	s := &j.lane.retry
 	s.failures++
-	if len(j.entries) == 1 && r.inOutage(j, now) {
+	isSingle := len(j.entries) == 1
+	if isSingle && r.inOutage(j, now) {
 		r.lastErr = err
 		r.outage = true
 		r.held = append(r.held, j.lane)
 		return hold
 	}
-	if s.failures > r.limit {
+	mayBeGood := isSingle && !s.alone && !s.outlived && now.Sub(s.firstAt) < r.outageTimeout
+	s.outlived = r.lastJob > s.first
+	if s.failures > r.limit && !mayBeGood {
 		return giveUp
 	}
 	return retryLater

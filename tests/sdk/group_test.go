@@ -89,6 +89,69 @@ func TestGroupPausesWhileAllRecordsFail(t *testing.T) {
 	})
 }
 
+func TestQuietGroupOutlastsAnOutage(t *testing.T) {
+	eachMode(t, func(t *testing.T, c *chaos.Cluster, start func(*sdk.Group[string], handlerFunc) *task) {
+		c.Write("orders", records(4, 2)...)
+		handled, back := &calls{}, time.Now().Add(4*time.Minute)
+		start(texts(connect(t, c), "orders").Group("billing"), func(ctx context.Context, r sdk.Record[string]) error {
+			if time.Now().Before(back) {
+				return errors.New("the database is down")
+			}
+			return handled.handle(ctx, r)
+		})
+		time.Sleep(time.Until(back))
+		handled.await(t, 4)
+		topicHas(t, c, "orders.dead-letters")
+	})
+}
+
+func TestLoneBadRecordIsDeadLetteredInBoundedTime(t *testing.T) {
+	const retried = 22 * time.Second // the pauses of the default retries
+	for name, test := range map[string]struct {
+		change func(*sdk.Group[string])
+		// goodAt is when another key gets a record, and letterAt the earliest time for the letter.
+		goodAt, letterAt time.Duration
+	}{
+		"default":         {letterAt: 5 * time.Minute},
+		"early success":   {goodAt: 5 * time.Second, letterAt: retried},
+		"late success":    {goodAt: time.Minute, letterAt: time.Minute},
+		"longer timeout":  {change: func(g *sdk.Group[string]) { g.OutageTimeout = time.Hour }, letterAt: time.Hour},
+		"no timeout":      {change: func(g *sdk.Group[string]) { g.OutageTimeout = -1 }, letterAt: retried},
+		"no pause":        {change: func(g *sdk.Group[string]) { g.PauseAfter = 0 }, letterAt: retried},
+		"fewer retries":   {change: func(g *sdk.Group[string]) { g.Retries = 3 }},
+		"shorter backoff": {change: func(g *sdk.Group[string]) { g.Backoff = time.Millisecond }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			oneNode(t, func(t *testing.T, c *chaos.Cluster) {
+				c.CreateTopic("orders.dead-letters", 1)
+				c.Write("orders", kgo.KeyStringRecord("a", "bad"))
+				g, began := texts(connect(t, c), "orders").Group("billing"), time.Now()
+				if test.change != nil {
+					test.change(g)
+				}
+				consume(t, g, func(_ context.Context, r sdk.Record[string]) error {
+					if r.Value == "bad" {
+						return errors.New("no such customer")
+					}
+					return nil
+				})
+				if test.goodAt > 0 {
+					time.Sleep(test.goodAt)
+					c.Write("orders", kgo.KeyStringRecord("b", "good"))
+				}
+				time.Sleep(time.Until(began.Add(test.letterAt + 25*time.Second)))
+				letters := c.ReadAll("orders.dead-letters")
+				if len(letters) != 1 {
+					t.Fatalf("the dead letters are %q", embed.Values(letters))
+				}
+				if at := letters[0].Timestamp.Sub(began); at < test.letterAt {
+					t.Errorf("the letter was written after %v", at)
+				}
+			})
+		})
+	}
+}
+
 func TestBadRecordsAmongGoodOnesAreNoOutage(t *testing.T) {
 	eachMode(t, func(t *testing.T, c *chaos.Cluster, start func(*sdk.Group[string], handlerFunc) *task) {
 		c.Write("orders", records(100, 100)...)
