@@ -197,7 +197,7 @@ func (c *cursor) returnToLog(start, end int64, sent, now time.Time) *delivery {
 			return nil
 		}
 		lost := fmt.Errorf("%w: the offsets %d to %d were deleted before they were read", ErrRecordsLost, from, start-1)
-		return &delivery{partition: c.partition, next: start, jump: lost}
+		return &delivery{partition: c.partition, next: start, leaderEpoch: c.leader.epoch, jump: lost}
 	case c.offset > end || c.epoch > c.leader.epoch && c.leader.epoch >= 0:
 		return c.truncate(max(start, min(end, c.epochStart)))
 	case c.epoch >= 0:

@@ -98,7 +98,8 @@ func (f *feed) poll() error {
 	for _, d := range news.deliveries {
 		if s := f.subscriptions[d.partition]; s != nil && s.cursor == r.cursors[d.partition] {
 			s.add(&link.Delivery{Records: d.records, Next: d.next, HighWatermark: d.highWatermark, CaughtUp: d.caughtUp,
-				AsOf: d.asOf, Arrived: time.Now(), Compacted: d.compacted, Jump: d.jump, LeaderEpoch: d.leaderEpoch})
+				AsOf: d.asOf, Arrived: time.Now(), Compacted: d.compacted, Jump: d.jump, LeaderEpoch: d.leaderEpoch,
+				Cluster: r.layout.cluster})
 		}
 	}
 	f.setCursors()

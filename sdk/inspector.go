@@ -29,6 +29,8 @@ type inspector struct {
 type topicLayout struct {
 	// id is zero for a missing topic, and with brokers before Kafka 2.8.
 	id [16]byte
+	// cluster is the ID of the broker's cluster, or empty.
+	cluster string
 	// leaders has an entry for each partition. It is empty for a missing topic.
 	leaders map[int32]partitionLeader
 }
@@ -122,6 +124,9 @@ func (in inspector) layoutAt(ctx context.Context, broker kmsg.Requestor) (*topic
 		return nil, nil, err
 	}
 	layout := &topicLayout{id: topic.TopicID, leaders: map[int32]partitionLeader{}}
+	if response.ClusterID != nil {
+		layout.cluster = *response.ClusterID
+	}
 	for _, p := range topic.Partitions {
 		layout.leaders[p.Partition] = partitionLeader{p.Leader, p.LeaderEpoch}
 	}

@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -91,15 +90,6 @@ func (c *countingApp) stop() {
 	if c.client != nil {
 		c.client.Close()
 	}
-}
-
-// resume deletes the stores after a restore, as the manual asks. After a failover they stay, so
-// that the application has to notice that they are ahead.
-func (c *countingApp) resume(_ context.Context, after setback) error {
-	if after.mirror != "" {
-		return nil
-	}
-	return os.RemoveAll(c.dir)
 }
 
 func (c *countingApp) step(ctx context.Context) error {

@@ -114,6 +114,8 @@ type Delivery struct {
 	Next          int64
 	HighWatermark int64
 	LeaderEpoch   int32
+	// Cluster is the ID of the cluster, or empty.
+	Cluster string
 	// CaughtUp is true if the broker had nothing more that is committed.
 	CaughtUp bool
 	// The broker has read its log between AsOf and Arrived.

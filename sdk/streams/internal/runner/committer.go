@@ -47,8 +47,9 @@ type changelogWrite struct {
 	end   int64
 	// last is the last record that the committer has written.
 	last state.Fingerprint
-	// recoveryEpoch is that of the checkpoint when the store was restored.
+	// recoveryEpoch and cluster come from the checkpoint at which the store was restored.
 	recoveryEpoch int32
+	cluster       uint32
 }
 
 func (b *batch) bookmark() bookmark {

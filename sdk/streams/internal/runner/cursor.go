@@ -25,6 +25,10 @@ const stallMin = 10 * time.Second
 //
 // It begins with the store's last record, and compares it with the log's. After brokers were
 // restored from a backup, the same offsets of the same topic can have other records.
+//
+// The log may no longer have that record. For example, an instance stops at offset 100, the brokers
+// return to offset 80, and another instance writes past 100 before the log is compacted. So without
+// the record, a store stays only if the brokers were not restored and have not failed over.
 type cursor struct {
 	at state.Checkpoint
 	// unverified is true until that record is read. shortSince is when the log was first seen to end
@@ -62,7 +66,7 @@ func (c *cursor) pass(ctx context.Context, d *link.Delivery) (moved bool, err er
 		return false, d.Err
 	case errors.Is(d.Jump, sdk.ErrRecordsLost) && d.Next <= c.at.Offset: // the store has them
 		c.unverified = false
-		return false, nil
+		return false, c.checkHistory(d)
 	case d.Jump != nil:
 		return false, staleRows(d.Jump.Error())
 	}
@@ -87,16 +91,34 @@ func (c *cursor) pass(ctx context.Context, d *link.Delivery) (moved bool, err er
 	if n := len(d.Records); n > 0 {
 		c.at.Last = fingerprintOf(d.Records[n-1])
 	}
-	moved = moved || c.recoveryEpoch().IsReachedBy(d.LeaderEpoch) // to store the next one
+	cluster := clusterOf(d)
+	// A new history is stored even without records.
+	moved = moved || c.recoveryEpoch().IsReachedBy(d.LeaderEpoch) || cluster != c.at.Cluster
 	c.at.RecoveryEpoch = int32(link.RecoveryEpochAfter(d.LeaderEpoch))
+	c.at.Cluster = cluster
 	return moved, nil
 }
 
 func (c *cursor) recoveryEpoch() link.RecoveryEpoch { return link.RecoveryEpoch(c.at.RecoveryEpoch) }
 
-// verify takes the store's last record out of the first delivery that reaches it. Nothing can be
-// compared if compaction has removed it.
+func clusterOf(d *link.Delivery) uint32 { return crc32.ChecksumIEEE([]byte(d.Cluster)) }
+
+// checkHistory returns an error if a delivery is from after a restore or a failover. Both raise the
+// leader epoch. Two restores of one backup raise it alike, but are in different clusters.
+func (c *cursor) checkHistory(d *link.Delivery) error {
+	recovery := max(c.recoveryEpoch(), link.RecoveryEpochAfter(0)) // older checkpoints have none
+	isOtherCluster := c.at.Cluster != 0 && c.at.Cluster != clusterOf(d)
+	if recovery.IsReachedBy(d.LeaderEpoch) || isOtherCluster {
+		return staleRows("the brokers were restored or have failed over, and its topic lacks its last record")
+	}
+	return nil
+}
+
+// verify takes the store's last record out of the first delivery that reaches it.
 func (c *cursor) verify(d *link.Delivery) error {
+	if c.at.Offset > 0 && c.at.Last.Next == 0 { // it has only passed markers and aborted records
+		return c.checkHistory(d)
+	}
 	if !c.unverified {
 		return nil
 	}
@@ -112,12 +134,14 @@ func (c *cursor) verify(d *link.Delivery) error {
 	}
 	c.unverified = false
 	present := len(d.Records) > 0 && d.Records[0].Offset == c.at.Last.Next-1
-	if present && fingerprintOf(d.Records[0]) != c.at.Last || !present && !d.Compacted {
+	if !present && d.Compacted {
+		return c.checkHistory(d)
+	}
+	// A replay can write an equal record at the same offset, but not in the same leader epoch.
+	if !present || fingerprintOf(d.Records[0]) != c.at.Last || c.recoveryEpoch().IsReachedBy(d.Records[0].LeaderEpoch) {
 		return staleRows("its topic has other records now than it had")
 	}
-	if present {
-		d.Records = d.Records[1:]
-	}
+	d.Records = d.Records[1:]
 	return nil
 }
 

@@ -24,6 +24,11 @@ func TestCursorStartsOverOnlyIfTheRestCannotUpdateTheStore(t *testing.T) {
 	last, next := recordAt(7, "a"), recordAt(9, "b")
 	recent := state.Checkpoint{Offset: 9, At: now.UnixMilli(), Last: fingerprintOf(last), RecoveryEpoch: 5000}
 	aged := state.Checkpoint{Offset: 9, At: old.UnixMilli(), Last: recent.Last}
+	inEast, unwritten := recent, recent
+	inEast.Cluster = clusterOf(&link.Delivery{Cluster: "east"})
+	unwritten.Last = state.Fingerprint{}
+	replayed := recordAt(7, "a")
+	replayed.LeaderEpoch = 10_000
 	type deliveries = []link.Delivery
 	type records = []*kgo.Record
 	for name, test := range map[string]struct {
@@ -51,6 +56,24 @@ func TestCursorStartsOverOnlyIfTheRestCannotUpdateTheStore(t *testing.T) {
 			stale: "ends before"},
 		"whole after a failover": {at: recent, applied: 1,
 			deliveries: deliveries{{Records: records{last, next}, Next: 10, LeaderEpoch: 10_000}}},
+		"compacted after an election": {at: inEast, applied: 1,
+			deliveries: deliveries{{Records: records{next}, Next: 10, Compacted: true, LeaderEpoch: 3,
+				Cluster: "east"}}},
+		"compacted after a restore": {at: recent, stale: "restored",
+			deliveries: deliveries{{Records: records{next}, Next: 10, Compacted: true, LeaderEpoch: 10_000}}},
+		"compacted after a second restore": {at: inEast, stale: "restored",
+			deliveries: deliveries{{Records: records{next}, Next: 10, Compacted: true, Cluster: "west"}}},
+		"compacted after a restore, without a stored epoch": {at: aged, stale: "restored",
+			deliveries: deliveries{{Next: 9, Compacted: true, LeaderEpoch: 10_000}}},
+		"expired after a restore": {at: recent, stale: "restored",
+			deliveries: deliveries{{Jump: sdk.ErrRecordsLost, Next: 9, LeaderEpoch: 10_000}}},
+		"replayed after a restore": {at: recent, stale: "other records",
+			deliveries: deliveries{{Records: records{replayed, next}, Next: 10, LeaderEpoch: 10_000}}},
+		"whole in another cluster": {at: inEast, applied: 1,
+			deliveries: deliveries{{Records: records{last, next}, Next: 10, Cluster: "west"}}},
+		"without records": {at: unwritten, deliveries: deliveries{{Records: records{next}, Next: 10}}, applied: 1},
+		"without records after a restore": {at: unwritten, stale: "restored",
+			deliveries: deliveries{{Records: records{next}, Next: 10, LeaderEpoch: 10_000}}},
 		"short for good": {at: recent, deliveries: deliveries{{Next: 7, AsOf: old}, {Next: 7, AsOf: now}}, stale: "ends before"},
 		"a response from before a pause": {at: aged, deliveries: deliveries{{Records: records{last}, Next: 9, CaughtUp: true, AsOf: old},
 			{Next: 20, Compacted: true}}, stale: "tombstones"},

@@ -208,7 +208,8 @@ func (w *worker) restore(ctx context.Context, mark bookmark) ([]changelogWrite, 
 		if !r.caughtUp || r.at.Offset < targets[i] { // it has started over meanwhile
 			return nil, fmt.Errorf("the store %s is not complete", r.store.Name)
 		}
-		ends[i] = changelogWrite{topic: r.topic, end: r.at.Offset, recoveryEpoch: r.at.RecoveryEpoch}
+		ends[i] = changelogWrite{topic: r.topic, end: r.at.Offset, recoveryEpoch: r.at.RecoveryEpoch,
+			cluster: r.at.Cluster}
 	}
 	w.caughtUp.Store(true)
 	return ends, nil

@@ -69,7 +69,7 @@ func (a *activeTask) finishCommit(outcome error) error {
 		}
 		changelog := b.changelogs[i]
 		at := state.Checkpoint{Topic: changelog.topic.ID, Offset: changelog.end, At: b.sealedAt.UnixMilli(),
-			Last: changelog.last, RecoveryEpoch: changelog.recoveryEpoch}
+			Last: changelog.last, RecoveryEpoch: changelog.recoveryEpoch, Cluster: changelog.cluster}
 		if err := a.stores[i].Apply(writes, a.id.Partition, at); err != nil {
 			return err
 		}

@@ -34,6 +34,9 @@ type Checkpoint struct {
 	Last Fingerprint
 	// RecoveryEpoch is a link.RecoveryEpoch. Releases up to 0.4.0 ignore it, and do not store it.
 	RecoveryEpoch int32
+	// Cluster is the CRC-32 of the cluster's ID, or zero if that is unknown. Releases up to 0.6.0
+	// ignore it, and do not store it.
+	Cluster uint32
 }
 
 // Fingerprint distinguishes a record from others that a log can have at its offset.
@@ -118,7 +121,7 @@ func checkpointKey(partition int32) []byte {
 func (c *Committed) Checkpoint(partition int32) (at Checkpoint, err error) {
 	stored, err := c.db.Get(c.full(checkpointKey(partition)))
 	if err == nil && stored != nil {
-		padded := append(slices.Clip(stored), 0, 0, 0, 0) // it may lack RecoveryEpoch
+		padded := slices.Concat(stored, make([]byte, 8)) // it may lack RecoveryEpoch and Cluster
 		if _, short := binary.Decode(padded, binary.BigEndian, &at); short != nil {
 			err = fmt.Errorf("%w: %w", ErrDamaged, short)
 		}

@@ -294,16 +294,21 @@ func TestKeysAreInTheOrderOfTheirTimes(t *testing.T) {
 	}
 }
 
-func TestCheckpointWithoutRecoveryEpochIsRead(t *testing.T) {
-	c := openCommitted(t, emptyDB(), "s")
-	must(c.Apply(nil, 0, Checkpoint{Offset: 7, Last: Fingerprint{Sum: 9}, RecoveryEpoch: 5000}))
-	key := c.full(checkpointKey(0))
-	stored, err := c.db.Get(key)
-	must(err)
-	batch := c.db.NewBatch()
-	batch.Set(key, stored[:52])
-	must(batch.Commit())
-	if at, err := c.Checkpoint(0); err != nil || at != (Checkpoint{Offset: 7, Last: Fingerprint{Sum: 9}}) {
-		t.Fatalf("the checkpoint is %+v, with the error %v", at, err)
+func TestCheckpointsOfEarlierReleasesAreRead(t *testing.T) {
+	for size, want := range map[int]Checkpoint{
+		52: {Offset: 7, Last: Fingerprint{Sum: 9}},
+		56: {Offset: 7, Last: Fingerprint{Sum: 9}, RecoveryEpoch: 5000},
+	} {
+		c := openCommitted(t, emptyDB(), "s")
+		must(c.Apply(nil, 0, Checkpoint{Offset: 7, Last: Fingerprint{Sum: 9}, RecoveryEpoch: 5000, Cluster: 3}))
+		key := c.full(checkpointKey(0))
+		stored, err := c.db.Get(key)
+		must(err)
+		batch := c.db.NewBatch()
+		batch.Set(key, stored[:size])
+		must(batch.Commit())
+		if at, err := c.Checkpoint(0); err != nil || at != want {
+			t.Errorf("the checkpoint of %d bytes is %+v, with the error %v", size, at, err)
+		}
 	}
 }
