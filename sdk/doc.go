@@ -37,7 +37,7 @@
 // recreated since, name its dead-letter topic explicitly.
 //
 // The group GROUP.redrive records the progress. Troupe keeps its offsets as long as the dead-letter
-// topic exists, while Kafka expires them after offsets.retention.minutes.
+// topic exists, while Kafka expires them offsets.retention.minutes after the last redrive.
 //
 // # Queues
 //

@@ -75,7 +75,8 @@ func isRecordRefusal(err error) bool {
 
 // passesInTransaction reports whether a new producer can succeed after an error.
 func passesInTransaction(err error) bool {
-	if fault.Incurable(err) || isRecordRefusal(err) || fault.IsOneOf(err, ErrFenced, errNotIdempotent) {
+	if fault.Incurable(err) || isRecordRefusal(err) ||
+		fault.IsOneOf(err, ErrFenced, errNotIdempotent, errKeyChanged) {
 		return false
 	}
 	_, answered := errors.AsType[*kerr.Error](err)

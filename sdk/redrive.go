@@ -110,7 +110,7 @@ func (c *Client) Redrive(ctx context.Context, group string, options RedriveOptio
 	}
 	r := &redrive{client: c, admin: kadm.NewClient(c.producer), group: group, options: options,
 		filter: newLetterFilter(options), partitions: map[string]int{},
-		compacted: map[string]bool{}}
+		compacted: map[string]bool{}, producerIDs: map[int64]bool{}}
 	r.picker = fetch.Picker{Kafka: c.producer, Decompressor: c.producer.OptValue(kgo.WithDecompressor).(kgo.Decompressor)}
 	r.openPool()
 	defer func() { r.pool.close() }()
@@ -147,9 +147,11 @@ type redrive struct {
 	returned   int
 	// addresses is set if jobs can return to their share group alone.
 	addresses bool
-	// failed and newest belong to the present round.
-	failed failedRecords
-	newest map[TopicPartition]*newestValues
+	// producerIDs identifies the records that the call has written.
+	producerIDs map[int64]bool
+	// failed and followed belong to the present round.
+	failed   failedRecords
+	followed map[string]*compactedTopic
 }
 
 // name returns the name of the group that keeps the place.
@@ -198,7 +200,10 @@ func (r *redrive) run(ctx context.Context) error {
 	for hasMore := true; hasMore && err == nil; {
 		hasMore, err = r.runRound(ctx, partitions)
 	}
-	return err
+	if err != nil || r.options.DryRun {
+		return err
+	}
+	return r.renewPlaces(ctx, partitions)
 }
 
 // countPartitions returns 0 for a topic that does not exist.
@@ -233,6 +238,7 @@ func (r *redrive) openPartition(ctx context.Context, p *letterPartition) (err er
 	if err == nil {
 		err = r.checkPlace(ctx, &p.place, p.start, p.end)
 	}
+	p.loaded = p.place.stored
 	p.next = r.resume(&p.place, p.start)
 	p.span.end = p.next
 	return err

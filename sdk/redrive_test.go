@@ -3,7 +3,9 @@ package sdk_test
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/logscan"
 	"github.com/troupe-broker/troupe/sdk"
 )
 
@@ -205,6 +208,69 @@ func TestRedriveOfOriginalsThatTheCompactedLogLacks(t *testing.T) {
 	r.redrive(sdk.RedriveOptions{}, 0, 0, 1, 0)
 }
 
+func TestRedriveSparesNewerValuesInOtherPartitions(t *testing.T) {
+	r := newRedriven(t, "compact")
+	at := time.Now().Add(-time.Minute)
+	put := func(partition int32, key, value string) *kgo.Record {
+		at = at.Add(time.Second)
+		return r.write(&kgo.Record{Topic: r.topic, Partition: partition, Key: []byte(key), Value: []byte(value),
+			Timestamp: at})[0]
+	}
+	put(2, "came", "1")
+	r.write(r.letter(ofGo, put(0, "left", "1"), 0), r.letter(ofGo, put(0, "came", "2"), 0),
+		r.letter(ofGo, put(0, "both", "1"), 0), r.letter(ofGo, put(1, "both", "2"), 1),
+		r.letter(ofGo, put(0, "copied", "1"), 0))
+	put(2, "left", "2")
+	put(2, "copied", "1")
+	r.redrive(sdk.RedriveOptions{}, 3, 0, 2, 0)
+	r.expectValues(0, "left:1", "came:2", "both:1", "copied:1", "came:2", "copied:1")
+	r.expectValues(1, "both:2", "both:2")
+}
+
+// expectValues checks the committed KEY:VALUE pairs of a partition.
+func (r *redriven) expectValues(partition int32, want ...string) {
+	r.Helper()
+	ends, err := kadm.NewClient(r.kafka).ListEndOffsets(ctx, r.topic)
+	r.must(err)
+	span := logscan.Span{Partition: partition, End: ends[r.topic][partition].Offset}
+	var got []string
+	r.must(logscan.Read(ctx, r.kafka, logscan.Request{Topic: r.topic, Committed: true, Spans: []logscan.Span{span}},
+		func(record *kgo.Record) error {
+			got = append(got, fmt.Sprintf("%s:%s", record.Key, record.Value))
+			return nil
+		}))
+	if !slices.Equal(got, want) {
+		r.Errorf("partition %d has %q, want %q", partition, got, want)
+	}
+}
+
+// beforeProduce is a hook that is called before a client sends a record.
+type beforeProduce func()
+
+func (f beforeProduce) OnProduceRecordBuffered(*kgo.Record) { f() }
+
+func TestRedriveSparesAValueThatArrivesDuringItsTransaction(t *testing.T) {
+	r := newRedriven(t, "compact")
+	r.write(r.letter(ofGo, r.put("a:1"), 0), r.letter(ofGo, r.put("b:1"), 0))
+	overtake := sync.OnceFunc(func() {
+		newer := &kgo.Record{Topic: r.topic, Key: []byte("a"), Value: []byte("2")}
+		if err := r.kafka.ProduceSync(ctx, newer).FirstErr(); err != nil {
+			t.Error(err)
+		}
+	})
+	racing, err := sdk.Connect(ctx, "", kgo.WithHooks(beforeProduce(overtake)))
+	r.must(err)
+	defer racing.Close()
+	var skipped []string
+	returned, err := racing.Redrive(ctx, r.topic, sdk.RedriveOptions{DeadLetters: []string{r.letters},
+		Skipped: func(l sdk.Letter) { skipped = append(skipped, l.Key) }})
+	if err != nil || returned != 1 || fmt.Sprint(skipped) != "[a]" {
+		t.Fatalf("%d letters have returned, and %q are skipped: %v", returned, skipped, err)
+	}
+	r.expectValues(0, "a:1", "b:1", "a:2", "b:1")
+	r.redrive(sdk.RedriveOptions{}, 0, 0, 0, 0)
+}
+
 func TestLetterWaitsForAnOpenTransactionWithItsKey(t *testing.T) {
 	r := newRedriven(t, "compact")
 	r.write(r.letter(ofGo, r.put("a:1"), 0))
@@ -225,6 +291,36 @@ func TestEmptyLetterOfKafkaStreamsIsNoTombstone(t *testing.T) {
 		r.write(letter)
 	}
 	r.redrive(sdk.RedriveOptions{}, 1, 0, 0, 1)
+}
+
+// commitCounter counts the requests that commit offsets in a transaction.
+type commitCounter struct{ atomic.Int64 }
+
+func (c *commitCounter) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == kmsg.TxnOffsetCommit.Int16() {
+		c.Add(1)
+	}
+}
+
+func TestIdleRedriveKeepsItsProgressFromExpiring(t *testing.T) {
+	r := newRedriven(t, "delete")
+	r.write(r.letter(ofGo, r.put("a:1"), 0), r.letter(ofGo, r.put("b:1"), 1))
+	r.redrive(sdk.RedriveOptions{}, 2, 0, 0, 0)
+	progress := func() string {
+		committed, err := kadm.NewClient(r.kafka).FetchOffsets(kadm.RequireStable(ctx), r.topic+".redrive")
+		r.must(err)
+		return fmt.Sprint(committed.Sorted())
+	}
+	before := progress()
+	var commits commitCounter
+	counted, err := sdk.Connect(ctx, "", kgo.WithHooks(&commits))
+	r.must(err)
+	defer counted.Close()
+	r.sdk = counted
+	r.redrive(sdk.RedriveOptions{}, 0, 0, 0, 0)
+	if after := progress(); commits.Load() == 0 || after != before {
+		t.Errorf("%d commits have changed the progress from %s to %s", commits.Load(), before, after)
+	}
 }
 
 // fetchCounter counts the bytes of the responses to fetches.

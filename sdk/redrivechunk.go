@@ -143,6 +143,9 @@ func (r *redrive) returnLetters(ctx context.Context, place *redrivePlace, letter
 			end = letters[to].LetterOffset
 		}
 		err := r.commitLetters(ctx, place, letters[from:to], end)
+		if errors.Is(err, errKeyChanged) { // fewer of them have records now
+			continue
+		}
 		if err != nil && (errors.Is(err, ErrOutcomeUnknown) || !fault.Refused(err)) {
 			return err
 		}
@@ -197,7 +200,7 @@ func (r *redrive) commitLetters(ctx context.Context, place *redrivePlace, letter
 		moved.left.set(span, false)
 	}
 	if !r.options.DryRun {
-		if err := r.write(ctx, records, *place, moved); err != nil {
+		if err := r.write(ctx, letters, records, *place, moved); err != nil {
 			return err
 		}
 		moved.stored = storedPlace{moved.offset, moved.metadata()}
@@ -207,8 +210,9 @@ func (r *redrive) commitLetters(ctx context.Context, place *redrivePlace, letter
 	return nil
 }
 
-// write commits records, which may be none, together with a new place.
-func (r *redrive) write(ctx context.Context, records []*kgo.Record, old, moved redrivePlace) error {
+// write commits the records of letters, which may be none, together with a new place.
+func (r *redrive) write(ctx context.Context, letters []returning, records []*kgo.Record,
+	old, moved redrivePlace) error {
 	if len(records) > 0 {
 		if err := r.suitPool(ctx, records[0]); err != nil {
 			return err
@@ -216,6 +220,9 @@ func (r *redrive) write(ctx context.Context, records []*kgo.Record, old, moved r
 	}
 	return r.client.transact(ctx, r.pool, func(tx context.Context) error { return r.client.addAll(tx, records) },
 		func(ctx context.Context, p *txnProducer) error {
+			if err := r.checkUnchanged(ctx, p, letters); err != nil {
+				return err
+			}
 			if err := r.movePlace(ctx, p, old, moved); err != nil || len(records) > 0 {
 				return err
 			}

@@ -240,9 +240,7 @@ func (r *redrive) movePlace(ctx context.Context, p *txnProducer, old, moved redr
 		return fmt.Errorf("the offsets of group %s have changed: %w", r.name(), ErrFenced)
 	}
 	offset := txn.Offset{Topic: moved.topic, Partition: moved.partition, Next: moved.offset, LeaderEpoch: -1, Metadata: moved.metadata()}
-	err = r.client.persist(ctx, func(ctx context.Context) error {
-		return p.SendOffsets(ctx, r.name(), txn.NoMember, []txn.Offset{offset})
-	})
+	err = r.sendOffsets(ctx, p, offset)
 	if errors.Is(err, kerr.OffsetMetadataTooLarge) && len(moved.left) > len(moved.passes) {
 		return fmt.Errorf("too many letters that cannot be returned lie between the others: "+
 			"remove their cause, or raise the broker's offset.metadata.max.bytes (%w)", err)
@@ -251,4 +249,41 @@ func (r *redrive) movePlace(ctx context.Context, p *txnProducer, old, moved redr
 		return fmt.Errorf("too many different filters were used: return all letters once (%w)", err)
 	}
 	return fault.Explain("group "+r.name(), err)
+}
+
+// renewPlaces commits the places again that the call has not moved. Kafka expires each offset by
+// the time of its commit, so a daily redrive would return a quiet partition's letters every week.
+//
+// The offsets are read within the transaction. A call that moves them later has fenced this one.
+func (r *redrive) renewPlaces(ctx context.Context, partitions []*letterPartition) error {
+	unmoved := slices.DeleteFunc(slices.Clone(partitions), func(p *letterPartition) bool {
+		return p.loaded == storedPlace{} || p.place.stored != p.loaded
+	})
+	if len(unmoved) == 0 {
+		return nil
+	}
+	renew := func(ctx context.Context, producer *txnProducer) error {
+		committed, err := r.fetchOffsets(ctx, r.name())
+		var all []txn.Offset
+		for _, p := range unmoved {
+			if o, exists := committed.Lookup(p.place.topic, p.place.partition); exists && o.At >= 0 {
+				all = append(all, txn.Offset{Topic: o.Topic, Partition: o.Partition, Next: o.At, LeaderEpoch: -1,
+					Metadata: o.Metadata})
+			}
+		}
+		if err != nil || len(all) == 0 {
+			return err
+		}
+		if err := r.sendOffsets(ctx, producer, all...); err != nil {
+			return fault.Explain("group "+r.name(), err)
+		}
+		return producer.CommitOffsetsAlone(ctx)
+	}
+	return r.client.transact(ctx, r.pool, func(context.Context) error { return nil }, renew)
+}
+
+func (r *redrive) sendOffsets(ctx context.Context, p *txnProducer, all ...txn.Offset) error {
+	return r.client.persist(ctx, func(ctx context.Context) error {
+		return p.SendOffsets(ctx, r.name(), txn.NoMember, all)
+	})
 }

@@ -18,6 +18,8 @@ var roundRecords = 250_000
 // letterPartition is a partition of a dead-letter topic.
 type letterPartition struct {
 	place redrivePlace
+	// loaded is what the group had at the start of the redrive.
+	loaded storedPlace
 	// start and end are its offsets at the start of the redrive.
 	start, end int64
 	// The present round has the offsets from next until before roundEnd.
@@ -33,7 +35,7 @@ func (p *letterPartition) explain(err error) error {
 // runRound returns letters from the partitions' next offsets on. It reports whether more are left.
 func (r *redrive) runRound(ctx context.Context, partitions []*letterPartition) (hasMore bool, err error) {
 	r.failed = newFailedRecords()
-	r.newest = map[TopicPartition]*newestValues{}
+	r.followed = map[string]*compactedTopic{}
 	for _, p := range partitions {
 		if err := r.planRound(ctx, p); err != nil {
 			return false, p.explain(err)
@@ -94,9 +96,7 @@ func (r *redrive) planRound(ctx context.Context, p *letterPartition) error {
 		if _, err := r.learnTopic(ctx, l.Topic); err != nil {
 			return err
 		}
-		if values := r.newestOf(&l.Letter); values != nil {
-			values.expect(l.from.Key, l.Offset)
-		}
+		r.expectNewer(l)
 		return nil
 	})
 	if errors.Is(err, errRoundIsFull) {

@@ -85,6 +85,9 @@ func NewProducer(config Config) *Producer {
 // Client returns the client of franz-go, or nil if the producer is not connected.
 func (p *Producer) Client() *kgo.Client { return p.kafka }
 
+// ID returns the producer ID with which the last transaction began, or -1.
+func (p *Producer) ID() int64 { return p.id }
+
 // MayBeOpen reports whether the brokers may have an open transaction of the ID, which holds up
 // readers until its timeout.
 func (p *Producer) MayBeOpen() bool { return p.open }
