@@ -180,7 +180,16 @@ func queuesChanges(t *testing.T, n *node, group string) {
 		kadm.NewACLs().Topics("jobs").TransactionalIDs(group+".redrive").Operations(kadm.OpWrite))
 	tab := n.openAs(t, "bob")
 	tab.Visit(web.QueueURL(group))
-	tab.Expect("No worker is in the group")
+	tab.Expect("No worker is in the group", "even if redriven")
+	tab.Visit(web.RecordsURL("dlq.jobs"))
+	if reason := tab.Text(".records-reason"); !strings.Contains(reason, "rejected") {
+		t.Errorf("the dead letter's reason is %q", reason)
+	}
+	tab.Audit("queue-letters")
+	tab.Follow("Redrive for " + group[:40] + "…")
+	tab.Follow("Continue")
+	tab.Expect("Return 1 dead letter", "troupe queue redrive")
+	tab.Visit(web.QueueURL(group))
 	tab.Follow("Redrive")
 	tab.Follow("Continue")
 	tab.Expect("Return 1 dead letter", "Other groups", "troupe queue redrive")

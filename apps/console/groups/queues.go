@@ -64,8 +64,13 @@ func countColumns[T any](rows []T, counts func(T) (c admin.QueueCounts, isPartia
 		c.Label = s.label
 		columns = append(columns, c)
 	}
-	return append(columns, column("Dead", true, func(n *admin.RecordCounts) web.Cell { return web.Count(n.Dead()) }), column("Oldest", false, oldestCell))
+	dead := column("Dead", true, func(n *admin.RecordCounts) web.Cell { return web.Count(n.Dead()) })
+	dead.Label = deadLabel
+	return append(columns, dead, column("Oldest", false, oldestCell))
 }
+
+// deadLabel marks a running total among the counts of present states. A redrive does not lower it.
+const deadLabel = "Dead in total"
 
 func oldestCell(n *admin.RecordCounts) web.Cell {
 	if n.OldestSeconds == 0 {
@@ -205,7 +210,7 @@ func (q queue) stats() (stats web.Stats) {
 	for _, s := range queueStates {
 		stats = append(stats, web.Stat{Label: s.label, Value: web.Sum(s.count(n), isPartial), Note: s.means, URL: peekURL(q.Name, s.state)})
 	}
-	dead := web.Stat{Label: "Dead", Value: web.Sum(n.Dead(), isPartial), Note: "since the last reset"}
+	dead := web.Stat{Label: deadLabel, Value: web.Sum(n.Dead(), isPartial), Note: "since the last reset, even if redriven"}
 	if topic := q.DeadLetterTopic(); topic != "" {
 		dead.URL = web.RecordsURL(topic)
 	}

@@ -116,7 +116,12 @@ func redriveLinks(topic string, rows []row) (links []web.Link) {
 	for _, r := range rows {
 		if r.group != "" && len(groups) < 3 && !slices.Contains(groups, r.group) {
 			groups = append(groups, r.group)
-			links = append(links, web.Link{Text: "Redrive for " + text.Clip(r.group, 40), URL: web.URL("redrive", "group", r.group, "topic", topic)})
+			query := []string{"group", r.group, "topic", topic}
+			if r.isOfQueue {
+				query = append(query, "of", "queue")
+			}
+			label := "Redrive for " + text.Clip(r.group, 40)
+			links = append(links, web.Link{Text: label, URL: web.URL("redrive", query...)})
 		}
 	}
 	if len(links) == 0 && strings.HasSuffix(topic, ".dead-letters") {

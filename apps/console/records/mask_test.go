@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/console/mask"
 	"github.com/troupe-broker/troupe/apps/console/web"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 var blockVersion = regexp.MustCompile(`data-version="\d+"`)
@@ -33,6 +34,8 @@ func (s *site) withSecret(secret string, at time.Time) []*kgo.Record {
 		{Key: []byte("\x00\x00\x00\x00\x63" + secret), Value: []byte("\x00\x00\x00\x00\x63" + secret)},
 		{Value: []byte(secret)},
 		{Headers: []kgo.RecordHeader{header("X-Email", secret), header("context", document), header(reasonHeader, secret)}},
+		{Headers: []kgo.RecordHeader{header(protocol.DeadGroupHeader, "mail"),
+			header(protocol.DeadMessageHeader, secret), header(protocol.DeadErrorHeader, secret)}},
 	}
 	for _, r := range records {
 		r.Timestamp = at
@@ -59,7 +62,7 @@ func TestNoViewDependsOnMaskedData(t *testing.T) {
 	}
 	for _, format := range formatOptions() {
 		compare("records-export", "keys", format.Value, "values", format.Value, "format", "csv")
-		for offset := range 8 {
+		for offset := range 9 {
 			for _, path := range []string{"record", "record-download", "produce"} {
 				compare(path, "partition", "0", "offset", strconv.Itoa(offset), "keys", format.Value, "values", format.Value)
 			}

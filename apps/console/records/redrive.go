@@ -188,9 +188,7 @@ func (s *section) redrive(ctx context.Context, user *web.User, group string, opt
 	defer client.Close()
 	counted.topics = map[string][16]byte{}
 	options.Report = func(letter sdk.Letter) {
-		if letter.HandlerError != "" {
-			letter.Reason += " Error: " + letter.HandlerError
-		}
+		letter.Reason = fullReason(letter.Reason, letter.HandlerError)
 		if len(user.Masks) > 0 {
 			letter.Reason = mask.Placeholder
 			if letter.Err != nil { // a broker's refusal can quote the value

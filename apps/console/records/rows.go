@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/console/records/read"
 	"github.com/troupe-broker/troupe/apps/console/web"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // The headers that the Go client adds to a dead letter.
@@ -29,8 +30,9 @@ type row struct {
 	Key, Value preview
 	Size       string
 	State      read.State
-	// Reason and group are set for a dead letter.
+	// Reason and group are set for a dead letter, and isOfQueue if a broker has written it.
 	Reason, group string
+	isOfQueue     bool
 	// Fields has the chosen columns, which replace Value.
 	Fields []field
 }
@@ -47,14 +49,41 @@ func (v *selection) newRow(r *read.Record) row {
 	key, value := v.decoder.Decode(r, decode.Key), v.decoder.Decode(r, decode.Value)
 	made := row{Partition: r.Partition, Offset: text.Count(r.Offset), URL: v.recordAddress("record", r), Time: web.Time(r.Time()).Text,
 		Key: newPreview(key), Value: newPreview(value),
-		Size: text.Bytes(r.Size()), State: r.State, Reason: clip(r.LastHeader(reasonHeader), previewBytes)}
-	if group := r.LastHeader(groupHeader); len(group) <= previewBytes {
-		made.group = string(group)
-	}
+		Size: text.Bytes(r.Size()), State: r.State}
+	made.describeLetter(r)
 	for i, cell := range v.cells(r, key, value) {
 		made.Fields = append(made.Fields, field{v.columns[i].Title, newPreview(cell)})
 	}
 	return made
+}
+
+// describeLetter sets the fields of a dead letter. A record can have failed in a group and in a
+// queue, so its last header with a group decides.
+func (made *row) describeLetter(r *read.Record) {
+	var group []byte
+	for h := range r.EachHeader {
+		if string(h.Key) == groupHeader || string(h.Key) == protocol.DeadGroupHeader {
+			group = h.Value
+			made.isOfQueue = string(h.Key) == protocol.DeadGroupHeader
+		}
+	}
+	if len(group) <= previewBytes {
+		made.group = string(group)
+	}
+	if !made.isOfQueue {
+		made.Reason = clip(r.LastHeader(reasonHeader), previewBytes)
+		return
+	}
+	made.Reason = text.Clip(fullReason(clip(r.LastHeader(protocol.DeadMessageHeader), previewBytes),
+		clip(r.LastHeader(protocol.DeadErrorHeader), previewBytes)), previewBytes)
+}
+
+// fullReason adds the last error of a handler, which may be empty, to the reason for a dead letter.
+func fullReason(reason, handlerError string) string {
+	if handlerError == "" {
+		return reason
+	}
+	return reason + " Error: " + handlerError
 }
 
 // recordAddress returns the address of a path for one record, with the chosen decoders.

@@ -53,6 +53,9 @@ const audit = `async () => {
 	const faults = [];
 	const root = document.documentElement;
 	if (root.scrollWidth > root.clientWidth) faults.push("the page is " + root.scrollWidth + " pixels wide");
+	for (const link of document.querySelectorAll(".side nav a")) {
+		if (link.getBoundingClientRect().right > root.clientWidth) faults.push("the menu hides " + link.textContent.trim());
+	}
 	if (document.querySelector(".injected")) faults.push("a name has become markup");
 	const { violations } = await axe.run({ resultTypes: ["violations"], preload: false });
 	for (const v of violations.filter((v) => v.impact === "serious" || v.impact === "critical")) {
@@ -61,9 +64,9 @@ const audit = `async () => {
 	return faults;
 }`
 
-// Audit checks the page wide and light, and as a phone in the dark: it fits the window, no name has
-// become markup, and axe-core finds nothing serious. If TROUPE_SCREENSHOTS names a directory, that
-// gets NAME.png and NAME-phone.png.
+// Audit checks the page wide and light, and as a phone in the dark: it and its menu fit the window,
+// no name has become markup, and axe-core finds nothing serious. If TROUPE_SCREENSHOTS names a
+// directory, that gets NAME.png and NAME-phone.png.
 func (b *Tab) Audit(name string) {
 	b.t.Helper()
 	source, err := axe()

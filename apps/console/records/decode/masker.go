@@ -21,7 +21,8 @@ import (
 const maskedHeadersMax = 1000
 
 // placeHeaders have the topic or group of a dead letter, whose name may contain that of a field.
-var placeHeaders = []string{"dead-letter-topic", groupHeader, protocol.DeadTopicHeader, "__connect.errors.topic"}
+var placeHeaders = []string{"dead-letter-topic", groupHeader, protocol.DeadTopicHeader, protocol.DeadGroupHeader,
+	"__connect.errors.topic"}
 
 // Masker replaces the records of a topic by what a user may see of them, as soon as they are read.
 // Searches, filters, decoders and exports get only its result, so none can reveal masked content.
