@@ -2,6 +2,9 @@
 
 An entry is a section of a page. In reference pages, each row of a table is an entry of its own, so
 that a long table cannot match a question with words from unrelated rows.
+
+A page's first entry also has its line in the index, which says what the page is about. People who
+look for a whole feature use those words rather than the words of a heading.
 """
 
 import json
@@ -12,11 +15,12 @@ from pathlib import Path
 
 from moves import site_name
 
+CHECKOUT = Path(__file__).resolve().parents[2]
 # The headings of docs/README.md whose pages rank below the guides.
 SECONDARY = re.compile(
     r"^## (?:Reference|Measurements|Design)$.*?(?=^## |\Z)|^### Reference\b.*?(?=^#|\Z)", re.M | re.S
 )
-LISTED_PAGE = re.compile(r"^- \[.+?\]\((\w[\w/-]*\.md)\)", re.M)
+LISTED_PAGE = re.compile(r"^- \[(?P<label>.+?)\]\((?P<name>\w[\w/-]*\.md)\)(?P<summary>.*)", re.M)
 HEADINGS = {"h1", "h2", "h3", "h4"}
 
 
@@ -79,13 +83,17 @@ class Page(HTMLParser):
 
 
 def main(site):
-    index = (Path(__file__).resolve().parents[1] / "README.md").read_text("utf-8")
+    index = (CHECKOUT / "docs/README.md").read_text("utf-8")
     secondary = "".join(SECONDARY.findall(index))
     entries = []
     # The changelog and the design pages that the index does not list would crowd out the answers.
-    for name in sorted(["README.md", *LISTED_PAGE.findall(index)]):
+    listed = {item["name"]: item["label"] + item["summary"] for item in LISTED_PAGE.finditer(index)}
+    examples = [file.relative_to(CHECKOUT).as_posix() for file in CHECKOUT.glob("examples/*/README.md")]
+    published = [f"repository/{name}" for name in examples if (site / "repository" / site_name(name)).exists()]
+    for name in sorted(["README.md", *listed, *published]):
         page = Page(site_name(name), f"({name})" in secondary or name == "README.md")
         page.feed(re.search(r"<h1.*</article>", (site / page.file).read_text("utf-8"), re.S)[0])
+        page.entries[0]["about"] = listed.get(name, "")
         entries += [entry for entry in page.entries if entry["texts"] or entry["url"] == page.file]
     # A page that was opened from a file may load scripts, but may not fetch JSON.
     (site / "search/entries.js").write_text(f"globalThis.searchEntries = {json.dumps(entries)};\n")

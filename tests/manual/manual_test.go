@@ -52,10 +52,20 @@ func TestDocumentedCommands(t *testing.T) {
 }
 
 func TestOutputMustComeFromTheLastCommand(t *testing.T) {
-	for line, want := range map[string]bool{"second": true, "first": false, "sec": false} {
+	for line, want := range map[string]bool{"second": true, "first": false, "sec": false, "sec...": true,
+		"fir...": false, "sec.*": false} {
 		err := runCommands(t, commandsOf("```sh\necho first\necho second\n```\n\n```output\n"+line+"\n```\n"))
 		if (err == nil) != want {
 			t.Errorf("a page with the output %q ends with the error %v", line, err)
+		}
+	}
+}
+
+func TestHiddenCommandsRunInTheirPlace(t *testing.T) {
+	for file, want := range map[string]bool{"before": true, "after": false} {
+		page := "```sh\ntouch before\n```\n\n<!-- test: ls " + file + " -->\n\n```sh\ntouch after\n```\n"
+		if err := runCommands(t, commandsOf(page)); (err == nil) != want {
+			t.Errorf("a check for the file %s ends with the error %v", file, err)
 		}
 	}
 }
@@ -140,11 +150,15 @@ func toolsFor(t *testing.T, part string) string {
 // fileName matches the comment with which a block names its file.
 var fileName = regexp.MustCompile(`^(?:#|//|<!--) ([\w./-]+)(?: -->)?\n`)
 
+// hiddenCommand matches a comment with a wait or a check, which a reader does not need.
+var hiddenCommand = regexp.MustCompile(`(?m)^<!-- test: (.+) -->$`)
+
 // commandsOf returns the input of run.sh for a page, or nothing if the page has no block marked sh.
 func commandsOf(page string) (commands []string) {
 	if !strings.Contains(page, "```sh\n") {
 		return nil
 	}
+	page = hiddenCommand.ReplaceAllString(page, "```sh\n$1\n```")
 	for _, block := range fencedCode.FindAllStringSubmatch(page, -1) {
 		language, content := block[1], block[2]
 		switch language {
@@ -152,7 +166,8 @@ func commandsOf(page string) (commands []string) {
 			commands = append(commands, shellLines(content)...)
 		case "output":
 			for line := range strings.Lines(content) {
-				commands = append(commands, "# Expect "+strings.TrimSpace(line))
+				pattern := strings.ReplaceAll(regexp.QuoteMeta(strings.TrimSpace(line)), `\.\.\.`, ".*")
+				commands = append(commands, "# Expect "+pattern)
 			}
 		case "properties", "java", "javascript", "python", "xml":
 			if name := fileName.FindStringSubmatch(strings.TrimLeft(content, " ")); name != nil {

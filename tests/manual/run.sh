@@ -11,8 +11,8 @@ ready() {
     grep -q '^ready' "$log" || { cat "$log"; exit 1; }
   done
 }
-printed() { tail -c "+$output_start" "$transcript" | grep -qxF -- "$1"; }
-# expect fails unless the last command has printed a line. It waits for a command that is still running.
+printed() { tail -c "+$output_start" "$transcript" | grep -qxE -- "$1"; }
+# expect fails unless the last command has printed a line that matches a pattern. It waits for a command that is still running.
 expect() {
   local deadline=$((SECONDS + ${COMMAND_SECONDS:-60}))
   while ! printed "$1" && ((SECONDS < deadline)) && kill -0 "$program" 2>/dev/null; do sleep 0.2; done

@@ -1,7 +1,7 @@
 // Ranks the entries of index.py with BM25. The generator's own search needs every word to match,
 // so it finds nothing for most questions and log lines.
 globalThis.searchManual = (() => {
-  const weights = { title: 2.5, page: 0.7, body: 0.6, name: 0.7, pair: 0.3, reference: 0.7, row: 0.55 };
+  const weights = { title: 2.5, about: 1.5, page: 0.7, body: 0.6, name: 0.7, pair: 0.3, reference: 0.7, row: 0.55 };
   const saturation = 1.2;
   const typicalLength = 70;
   const excerptLength = 240;
@@ -11,6 +11,7 @@ globalThis.searchManual = (() => {
 
   function analyze(entry) {
     const title = searchTerms(entry.title);
+    const about = searchTerms(entry.about ?? "");
     const body = entry.texts.flatMap(searchTerms);
     const counts = new Map();
     const count = (terms, weight) => {
@@ -18,9 +19,11 @@ globalThis.searchManual = (() => {
     };
     count(new Set(title), weights.title);
     count(new Set(searchTerms(`${entry.page} ${entry.table ?? ""}`)), weights.page);
+    count(new Set(about), weights.about);
     count(body, weights.body / (0.5 + (0.5 * body.length) / typicalLength));
     const names = entry.names.map((name) => new Set(searchTerms(name)));
-    return { entry, counts, names, sequence: ` ${title.join(" ")} | ${body.join(" ")} ` };
+    const sequence = [title, about, body].map((terms) => ` ${terms.join(" ")} `).join("|");
+    return { entry, counts, names, sequence };
   }
 
   const documents = searchEntries.map(analyze);
