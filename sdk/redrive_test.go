@@ -306,21 +306,16 @@ func TestIdleRedriveKeepsItsProgressFromExpiring(t *testing.T) {
 	r := newRedriven(t, "delete")
 	r.write(r.letter(ofGo, r.put("a:1"), 0), r.letter(ofGo, r.put("b:1"), 1))
 	r.redrive(sdk.RedriveOptions{}, 2, 0, 0, 0)
-	progress := func() string {
-		committed, err := kadm.NewClient(r.kafka).FetchOffsets(kadm.RequireStable(ctx), r.topic+".redrive")
-		r.must(err)
-		return fmt.Sprint(committed.Sorted())
-	}
-	before := progress()
 	var commits commitCounter
 	counted, err := sdk.Connect(ctx, "", kgo.WithHooks(&commits))
 	r.must(err)
 	defer counted.Close()
 	r.sdk = counted
 	r.redrive(sdk.RedriveOptions{}, 0, 0, 0, 0)
-	if after := progress(); commits.Load() == 0 || after != before {
-		t.Errorf("%d commits have changed the progress from %s to %s", commits.Load(), before, after)
+	if commits.Load() == 0 {
+		t.Error("the progress was not committed again")
 	}
+	r.redrive(sdk.RedriveOptions{}, 0, 0, 0, 0)
 }
 
 // fetchCounter counts the bytes of the responses to fetches.

@@ -142,7 +142,8 @@ func (r *redrive) readTargets(ctx context.Context, t *compactedTopic) error {
 		span := logscan.Span{Partition: partition, Start: v.first, End: v.next}
 		err := r.readSpans(ctx, t.name, true, v.observe, span)
 		if err == nil && v.lacksOriginals() {
-			err = r.readSpans(ctx, t.name, true, v.observe, logscan.Span{Partition: partition, Start: v.start, End: v.first})
+			earlier := logscan.Span{Partition: partition, Start: v.start, End: v.first}
+			err = r.readSpans(ctx, t.name, true, v.observe, earlier)
 		}
 		if err != nil {
 			return err
@@ -198,8 +199,8 @@ func (r *redrive) readOn(ctx context.Context, topic string, next map[int32]int64
 
 func (r *redrive) readSpans(ctx context.Context, topic string, isCommitted bool, visit func(*kgo.Record) error,
 	spans ...logscan.Span) error {
-	return logscan.Read(ctx, r.client.producer,
-		logscan.Request{Topic: topic, Committed: isCommitted, Spans: spans, SkipDeleted: true, Bound: r.client.bound}, visit)
+	q := logscan.Request{Topic: topic, Committed: isCommitted, Spans: spans, SkipDeleted: true, Bound: r.client.bound}
+	return logscan.Read(ctx, r.client.producer, q, visit)
 }
 
 // listBounds returns the offsets of all partitions of a topic.

@@ -165,9 +165,6 @@ func (p redrivePlace) metadata() string {
 // fetchOffsets returns the committed offsets of a group.
 func (r *redrive) fetchOffsets(ctx context.Context, group string) (committed kadm.OffsetResponses, err error) {
 	err = r.client.persist(ctx, func(ctx context.Context) (err error) {
-		if group == r.name() {
-			ctx = kadm.RequireStable(ctx)
-		}
 		committed, err = r.admin.FetchOffsets(ctx, group)
 		offsets.RefreshCoordinator(ctx, r.client.producer, group, err)
 		if errors.Is(err, kerr.GroupIDNotFound) {
@@ -181,15 +178,43 @@ func (r *redrive) fetchOffsets(ctx context.Context, group string) (committed kad
 	return committed, nil
 }
 
+// fetchStored returns what the group has for a partition, once no transaction has an offset of it.
+// The request names the partition: a list of all offsets leaves out one whose first commit is
+// decided but not yet applied.
+func (r *redrive) fetchStored(ctx context.Context, topic string, partition int32) (stored storedPlace, err error) {
+	err = r.client.persist(ctx, func(ctx context.Context) error {
+		q := kmsg.OffsetFetchRequest{Group: r.name(), RequireStable: true,
+			Topics: []kmsg.OffsetFetchRequestTopic{{Topic: topic, Partitions: []int32{partition}}}}
+		response, err := q.RequestWith(ctx, r.client.producer)
+		if err == nil {
+			err = kerr.ErrorForCode(response.ErrorCode)
+		}
+		offsets.RefreshCoordinator(ctx, r.client.producer, r.name(), err)
+		switch {
+		case errors.Is(err, kerr.GroupIDNotFound):
+			return nil
+		case err != nil:
+			return fault.WithRemedy(err)
+		case len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1:
+			return offsets.ErrNotListed
+		}
+		p := response.Topics[0].Partitions[0]
+		stored = storedPlace{max(p.Offset, 0), *cmp.Or(p.Metadata, new(""))}
+		return fault.WithRemedy(kerr.ErrorForCode(p.ErrorCode))
+	})
+	if err != nil {
+		return storedPlace{}, fmt.Errorf("group %s: %w", r.name(), err)
+	}
+	return stored, nil
+}
+
 // loadPlace returns the stored place of a partition.
 func (r *redrive) loadPlace(ctx context.Context, topic string, partition int32) (redrivePlace, error) {
-	offsets, err := r.fetchOffsets(ctx, r.name())
-	stored, _ := offsets.Lookup(topic, partition)
-	place := redrivePlace{topic: topic, partition: partition, offset: max(stored.At, 0)}
-	if err == nil && strings.HasPrefix(stored.Metadata, "[") { // a reset writes other metadata
-		err = json.Unmarshal([]byte(stored.Metadata), &place.passes)
+	stored, err := r.fetchStored(ctx, topic, partition)
+	place := redrivePlace{topic: topic, partition: partition, offset: stored.offset, stored: stored}
+	if strings.HasPrefix(stored.metadata, "[") { // a reset writes other metadata
+		err = json.Unmarshal([]byte(stored.metadata), &place.passes)
 	}
-	place.stored = storedPlace{place.offset, stored.Metadata}
 	if last := len(place.passes) - 1; err == nil && last >= 0 && place.passes[last].End == 0 {
 		place.topicID = place.passes[last].TopicID
 		place.newest = place.passes[last].Newest
@@ -263,16 +288,14 @@ func (r *redrive) renewPlaces(ctx context.Context, partitions []*letterPartition
 		return nil
 	}
 	renew := func(ctx context.Context, producer *txnProducer) error {
-		committed, err := r.fetchOffsets(ctx, r.name())
 		var all []txn.Offset
 		for _, p := range unmoved {
-			if o, exists := committed.Lookup(p.place.topic, p.place.partition); exists && o.At >= 0 {
-				all = append(all, txn.Offset{Topic: o.Topic, Partition: o.Partition, Next: o.At, LeaderEpoch: -1,
-					Metadata: o.Metadata})
+			stored, err := r.fetchStored(ctx, p.place.topic, p.place.partition)
+			if err != nil {
+				return err
 			}
-		}
-		if err != nil || len(all) == 0 {
-			return err
+			all = append(all, txn.Offset{Topic: p.place.topic, Partition: p.place.partition, Next: stored.offset,
+				LeaderEpoch: -1, Metadata: stored.metadata})
 		}
 		if err := r.sendOffsets(ctx, producer, all...); err != nil {
 			return fault.Explain("group "+r.name(), err)
