@@ -44,7 +44,7 @@ type Parts struct {
 	Tails vfs.TailOptions
 	// NoZerosAhead is that of journal.Options. The simulator tries both.
 	NoZerosAhead bool
-	// MemoryBytes is that of partition.Options.
+	// MemoryBytes is the memory limit, of which the actors get their shares.
 	MemoryBytes int64
 	// Cores is the number of processors that the node may use; 0 in the simulator.
 	Cores int
@@ -123,6 +123,7 @@ func Raise(s stage.Stage, p Parts) {
 			Static:       p.Config.Values,
 			ImageChanged: p.ImageChanged,
 			Restart:      replica.Restart,
+			MemoryBytes:  p.MemoryBytes,
 			NewPartition: func(id message.PartitionID, l *message.Leadership) func() stage.Actor {
 				o := replica
 				o.ID = id

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message/usage"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 	"github.com/troupe-broker/troupe/transport/kafka"
 )
@@ -44,15 +45,24 @@ type clientState struct {
 	countDesc *prometheus.Desc
 	// examples is the type of its creators' examples.
 	examples kmsg.ACLResourceType
+	share    *shares.Share
 }
 
 func readClientState(u *usage.Node, now time.Time) []clientState {
 	return []clientState{
-		{u.Producers.Stats(now), vitals.StateProducers, producersDesc, kmsg.ACLResourceTypeTopic},
-		{u.Groups.Stats(now), vitals.StateGroups, groupsDesc, kmsg.ACLResourceTypeGroup},
+		{u.Producers.Stats(now), vitals.StateProducers, producersDesc, kmsg.ACLResourceTypeTopic, shares.Producers},
+		{u.Groups.Stats(now), vitals.StateGroups, groupsDesc, kmsg.ACLResourceTypeGroup, shares.Groups},
 		{u.TransactionalIDs.Stats(now), vitals.StateTransactionalIDs, transactionalIDsDesc,
-			kmsg.ACLResourceTypeTransactionalId},
+			kmsg.ACLResourceTypeTransactionalId, shares.TransactionalIDs},
 	}
+}
+
+// clientStateUses counts no waits, because this state has its own metrics and findings for them.
+func (n *Node) clientStateUses() (all []shares.Use) {
+	for _, s := range readClientState(n.usage, time.Now()) {
+		all = append(all, shares.Use{Share: s.share, Bytes: s.Bytes, BytesMax: s.Limit.Bytes})
+	}
+	return all
 }
 
 func collectClientState(u *usage.Node, to chan<- prometheus.Metric) {

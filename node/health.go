@@ -32,7 +32,7 @@ func (h healthCollector) Describe(to chan<- *prometheus.Desc) {
 		readyDesc, diskBytesDesc, diskFreeDesc, diskFullDesc, lagDesc, unknownLagDesc, progressDesc, setAsideDesc} {
 		to <- desc
 	}
-	for _, desc := range slices.Concat(queueDescs, mirrorDescs, clientStateDescs) {
+	for _, desc := range slices.Concat(queueDescs, mirrorDescs, clientStateDescs, memoryDescs) {
 		to <- desc
 	}
 	to <- probationDesc
@@ -74,6 +74,7 @@ func (h healthCollector) Collect(to chan<- prometheus.Metric) {
 	gauge(levelDesc, float64(img.Level()))
 	n.collectSickness(to)
 	collectClientState(n.usage, to)
+	n.memory.collect(to)
 	n.collectLags(to)
 	n.collectQueues(to)
 	if isController {

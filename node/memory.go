@@ -1,9 +1,12 @@
 package node
 
 import (
+	"cmp"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/troupe-broker/troupe/internal/memory"
 )
 
 const (
@@ -13,12 +16,31 @@ const (
 	releasableShare     = 16      // nor is less than this part of the live heap
 )
 
-// releaseMemory returns memory to the operating system while the node is idle, until the node
-// closes.
+// memoryNeeded is the smallest container in which a node withstands ordinary clients.
+const memoryNeeded = 256 << 20
+
+// limitMemory sets the memory limit of the process. By default half is left to the page cache.
+//
+// Below the limit garbage is collected at the runtime's own pace. That keeps an idle broker small,
+// because its data is in the page cache and the memory of requests is reused.
+func (n *Node) limitMemory(configured int64) {
+	memory.SetLimit(cmp.Or(configured, memory.Available()/2))
+	memory.AddBallast()
+	if warning := memory.Shortfall("a node", memoryNeeded); warning != "" {
+		n.log.Warn(warning)
+	}
+	if memory.Limit() >= memory.Available() {
+		n.log.Warn("memory.limit.bytes or GOMEMLIMIT is not below the memory of the machine or container, "+
+			"so the kernel may kill the node", "limit", memory.Limit(), "available", memory.Available())
+	}
+}
+
+// watchMemory samples the shares of memory until the node closes, and returns memory to the
+// operating system while the node is idle.
 //
 // Go's runtime keeps what the next busy time would need, and lets garbage double the heap. An idle
 // broker should be small.
-func (n *Node) releaseMemory() {
+func (n *Node) watchMemory() {
 	ticker := time.NewTicker(memoryCheckInterval)
 	defer ticker.Stop()
 	var h heapSample
@@ -27,7 +49,8 @@ func (n *Node) releaseMemory() {
 		case <-n.closed:
 			return
 		case <-ticker.C:
-			if h.canRelease() {
+			n.memory.sample()
+			if !n.machine.inTest() && h.canRelease() {
 				debug.FreeOSMemory()
 			}
 		}

@@ -3,11 +3,12 @@ package node
 import (
 	"cmp"
 	"crypto/rand"
-	"runtime/debug"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/memory"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/transport/mesh"
 )
 
@@ -39,7 +40,7 @@ func (n *Node) openMesh(s *clusterInfo) error {
 	}
 	o := mesh.Options{Node: n.config.ID, Cluster: s.Cluster, Listen: s.listen, Advertise: c.Advertise, Join: remembered.appendTo(s.join, own),
 		Secret: s.secret, Bulk: c.Bulk, TLS: c.TLS.Config(), Log: n.log, PeerLacks: n.peerLacks, PeerStops: n.peerStops, Tunnel: n.serveTunnel}
-	o.Limits.WindowMax[message.Bulk] = bulkWindowMax(debug.SetMemoryLimit(-1))
+	o.Limits.WindowMax[message.Bulk] = int(shares.LinkWindow.Of(memory.Limit()))
 	_, _ = rand.Read(o.Incarnation[:]) // it never fails (crypto/rand)
 	o.Receive = func(l stage.Envelope) {
 		<-n.actorsReady

@@ -3,9 +3,9 @@ package node
 import (
 	"cmp"
 	"fmt"
-	"runtime/debug"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/memory"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/mesh"
 	"github.com/troupe-broker/troupe/transport/nats"
@@ -36,7 +36,7 @@ func (n *Node) openNATS(s *clusterInfo, quotas *kafka.ClientQuotas) (err error) 
 
 // natsOptions returns what a listener and a standby have in common.
 func (n *Node) natsOptions(address string) nats.Options {
-	return nats.Options{Node: n.config.ID, Listen: address, Security: n.natsSecurity(), MemoryBytes: debug.SetMemoryLimit(-1),
+	return nats.Options{Node: n.config.ID, Listen: address, Security: n.natsSecurity(), MemoryBytes: memory.Limit(),
 		Log: n.log, ServerLog: mesh.NewNATSLogger(n.log)}
 }
 

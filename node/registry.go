@@ -2,11 +2,12 @@ package node
 
 import (
 	"context"
-	"runtime/debug"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/registry/subjects"
+	"github.com/troupe-broker/troupe/internal/memory"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/transport/http"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/login"
@@ -39,9 +40,9 @@ func (n *Node) openRegistry(quotas *kafka.ClientQuotas, budget http.Descriptors,
 	if listener.Address == "" {
 		return nil
 	}
-	memory := debug.SetMemoryLimit(-1)
+	limit := memory.Limit()
 	security := n.portSecurity(listener)
-	security.Connections = max(int(min(registryConnectionsMax, int64(sockets/2), memory/registryConnectionMemory)), 8)
+	security.Connections = max(int(min(registryConnectionsMax, int64(sockets/2), limit/registryConnectionMemory)), 8)
 	server, err := http.ListenForClients(http.ClientOptions{Name: listener.Name, Setting: "registry.listener", Flag: "--registry",
 		Address: listener.Address, Security: security, Descriptors: budget,
 		ReadTimeout: registry.ReadTimeout, WriteTimeout: registry.WriteTimeout, Log: n.log})
@@ -61,7 +62,7 @@ func (n *Node) openRegistry(quotas *kafka.ClientQuotas, budget http.Descriptors,
 		Quotas:      portQuotas{n, quotas},
 		Hold:        server.Hold,
 		RequestsMax: min(registryRequestsMax, security.Connections*3/4),
-		MemoryBytes: min(memory/16, 1<<30),
+		MemoryBytes: shares.RegistryBodies.Of(limit),
 		Log:         n.log,
 	}))}
 	return nil

@@ -3,6 +3,7 @@ package node
 import (
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/tier/reading"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 )
 
 // This file has the limits that follow the machine.
@@ -10,8 +11,8 @@ import (
 // tailsBytes returns the memory for the tails of logs: a share of the memory limit, but no more
 // than the cores write out in a moment.
 func tailsBytes(memoryLimit int64, cores int) int64 {
-	const share, eachCore = 32, 64 << 20
-	return min(memoryLimit/share, eachCore*int64(max(cores, 2)))
+	const eachCore = 64 << 20
+	return min(shares.Tails.Of(memoryLimit), eachCore*int64(max(cores, 2)))
 }
 
 // actorWorkers returns the number of workers for actors. A partition that writes megabytes keeps

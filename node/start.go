@@ -11,7 +11,6 @@ import (
 	"net"
 	"os"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -27,6 +26,9 @@ import (
 	"github.com/troupe-broker/troupe/actors/registry/validation"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
+	"github.com/troupe-broker/troupe/internal/memory"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
+	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 	"github.com/troupe-broker/troupe/transport/audit"
 	"github.com/troupe-broker/troupe/transport/http"
@@ -91,6 +93,7 @@ type Node struct {
 	reporter *reporter
 	// usage counts the state that clients create.
 	usage   *usage.Node
+	memory  memoryShares
 	metrics *prometheus.Registry
 	// gatherers are the sources of /metrics.
 	gatherers http.Gatherers
@@ -140,10 +143,12 @@ func (n *Node) start() error {
 	}
 	l := n.config.Layers()
 	if !n.machine.inTest() {
-		limitMemory(l.Number("memory.limit.bytes"))
+		n.limitMemory(l.Number("memory.limit.bytes"))
 		raiseTimerSlack()
 	}
-	n.usage = usage.New(l, debug.SetMemoryLimit(-1))
+	record.LimitMemory(shares.Decoders.Of(memory.Limit()))
+	n.usage = usage.New(l, memory.Limit())
+	n.memory.add(n.clientStateUses)
 	if all := n.renewables(); len(all) > 0 {
 		go n.renewCredentials(all)
 	}
@@ -252,7 +257,7 @@ func (n *Node) traceOptions(l setting.Layers) http.TraceOptions {
 
 func (n *Node) spawnActors(s *clusterInfo) {
 	parts := Parts{Config: n.config, Cluster: s.Cluster, Contacts: s.Founders, Directory: s.Directory, Version: Version(),
-		ImageChanged: n.noteImageChange, MemoryBytes: debug.SetMemoryLimit(-1), Usage: n.usage,
+		ImageChanged: n.noteImageChange, MemoryBytes: memory.Limit(), Usage: n.usage,
 		Cores: runtime.GOMAXPROCS(0)}
 	if n.peers != nil {
 		parts.Config = n.advertisedConfig()
@@ -271,8 +276,8 @@ func (n *Node) spawnActors(s *clusterInfo) {
 	close(n.actorsReady)
 	n.watchDisk()
 	n.watchStalls()
+	go n.watchMemory()
 	if !n.machine.inTest() {
-		go n.releaseMemory()
 		go n.watchDirectory()
 	}
 }
@@ -386,12 +391,13 @@ func (n *Node) openListeners(cluster *clusterInfo) error {
 	if n.nats != nil {
 		n.nats.ShareDescriptors(limits.Connections)
 	}
-	limits.QueuedBytes = memoryForRequests(l.Number("queued.max.request.bytes"))
+	limits.QueuedBytes = l.Share(shares.Requests, memory.Limit())
 	shared := kafka.Options{
 		Quotas:   quotas,
 		Sessions: kafka.NewSessions(int(l.Number("max.incremental.fetch.session.cache.slots"))),
-		Memory:   kafka.NewMemory(limits.QueuedBytes, l.Number("remote.storage.cache.bytes")),
+		Memory:   kafka.NewMemory(limits.QueuedBytes, l.Share(shares.RemoteResponses, memory.Limit())),
 	}
+	n.memory.add(shared.Memory.Uses)
 	shared.ConfiguredUsers = n.config.configuredUsers
 	shared.ShareSessions = kafka.NewShareSessions(l)
 	shared.RemotePace = kafka.NewRemotePace(l.Number("remote.fetch.paced.bytes.per.second"))

@@ -77,6 +77,7 @@ func (r *reporter) report(visible kafka.Visible) *vitals.Report {
 	report.Expired = r.expiredRecords(visible)
 	r.addStore(report, visible)
 	report.ClientState = reportClientState(n.usage, visible)
+	report.Memory = n.memory.report(visible)
 	report.Network = n.networkReport()
 	ports := r.ports.Load()
 	switch {

@@ -33,6 +33,8 @@ type Options struct {
 	Endpoints []message.Endpoint
 	// Static is the configuration that the node was started with.
 	Static setting.Values
+	// MemoryBytes is the node's memory limit, of which compaction gets a share.
+	MemoryBytes int64
 	// NewPartition returns the constructor of one of this node's replicas.
 	NewPartition func(id message.PartitionID, l *message.Leadership) func() stage.Actor
 	// NewCoordinator returns the constructor of the coordinator beside a replica of an internal

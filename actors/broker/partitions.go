@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 )
 
 // imageChanged publishes an image and applies it to this node's partitions.
@@ -168,8 +169,9 @@ func (b *Broker) updateConfig(c stage.Context) {
 func (b *Broker) cleanerConfig() *message.CleanerConfig {
 	l := b.layers
 	return &message.CleanerConfig{Enabled: l.Bool("log.cleaner.enable"), Threads: int(l.Number("log.cleaner.threads")),
-		DedupeBufferBytes: l.Number("log.cleaner.dedupe.buffer.size"), DedupeBufferLoadFactor: l.Fraction("log.cleaner.io.buffer.load.factor"),
-		IOBufferBytes: l.Number("log.cleaner.io.buffer.size"), BytesPerSecond: l.Fraction("log.cleaner.io.max.bytes.per.second"),
+		DedupeBufferBytes:      l.Share(shares.Compaction, b.opts.MemoryBytes),
+		DedupeBufferLoadFactor: l.Fraction("log.cleaner.io.buffer.load.factor"),
+		IOBufferBytes:          l.Number("log.cleaner.io.buffer.size"), BytesPerSecond: l.Fraction("log.cleaner.io.max.bytes.per.second"),
 		Backoff: l.Millis("log.cleaner.backoff.ms")}
 }
 

@@ -5,18 +5,13 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
 )
 
-const (
-	// aheadShare divides the memory limit: so much may be in flight to a node from all leaders.
-	aheadShare = 16
-	// aheadBytesMax bounds what is in flight from one node to another. It is less than a link
-	// queues before it refuses records.
-	aheadBytesMax = 48 << 20
-	// heldShare divides the memory limit: so much may wait for the journal in a node's followers.
-	heldShare = 8
-)
+// aheadBytesMax bounds what is in flight from one node to another. It is less than a link queues
+// before it refuses records.
+const aheadBytesMax = 48 << 20
 
 // memory is this replica's part in the node's ledger of copied records. The account of another node
 // has what is in flight to it. This node's account has the buffers that followers hold.
@@ -50,7 +45,7 @@ func (m *memory) aheadBytes(c stage.Context) int32 {
 	if img == nil || img.Level() < message.Level4 {
 		return 0
 	}
-	return int32(min(m.limit/aheadShare/int64(max(img.BrokerCount()-1, 1)), aheadBytesMax))
+	return int32(min(shares.SentAhead.Of(m.limit)/int64(max(img.BrokerCount()-1, 1)), aheadBytesMax))
 }
 
 // nodeFull reports whether a follower's node has all that it may have in flight. One partition
@@ -61,5 +56,5 @@ func (m *memory) nodeFull(q *followerFetch) bool {
 
 // mayHold reports whether a follower may keep a buffer for the journal.
 func (m *memory) mayHold(self message.NodeID, bytes int) bool {
-	return int64(m.ledger.Bytes(int32(self))+bytes) <= m.limit/heldShare
+	return int64(m.ledger.Bytes(int32(self))+bytes) <= shares.Followers.Of(m.limit)
 }

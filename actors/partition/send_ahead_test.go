@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 )
 
 const (
@@ -302,7 +303,7 @@ func TestPartitionsShareWhatMayBeInFlight(t *testing.T) {
 // TestRecordsInFlightStayWithinTheLimit checks a backlog of 2 MB with a share of 64 KiB.
 func TestRecordsInFlightStayWithinTheLimit(t *testing.T) {
 	const share = 64 << 10
-	w := newDistantCluster(t, func(w *cluster) { w.memoryBytes = aheadShare * share })
+	w := newDistantCluster(t, func(w *cluster) { w.memoryBytes = shares.SentAhead.Divisor * share })
 	unreported, most := map[int64]int{}, 0
 	w.drop = func(env stage.Envelope) bool {
 		if m := recordsAhead(env); m != nil && env.To.Node == 2 {
@@ -337,7 +338,7 @@ func TestFollowersOfASlowDiskStayWithinTheLimit(t *testing.T) {
 	journaled := 0
 	for range 1000 {
 		h := newHarness(t)
-		h.new = New(Options{ID: here, Leadership: leadership, MemoryBytes: heldShare * share, Ledger: ledger})
+		h.new = New(Options{ID: here, Leadership: leadership, MemoryBytes: shares.Followers.Divisor * share, Ledger: ledger})
 		h.silentDisk = true // and so is the leader
 		h.start()
 		h.send(&message.Recovered{})

@@ -29,9 +29,8 @@ type Reader struct {
 type resumeDownloads struct{}
 
 // NewReader returns the actor for message.RemoteReaderAt. static is the node's configuration.
-func NewReader(store logview.Store, static setting.Values) *Reader {
-	limit := image.Empty().Layers(message.NoNode, static).Number("remote.storage.cache.bytes")
-	return &Reader{store: store, static: static, machine: reading.New(limit), image: image.Empty()}
+func NewReader(store logview.Store, static setting.Values, cacheBytes int64) *Reader {
+	return &Reader{store: store, static: static, machine: reading.New(cacheBytes), image: image.Empty()}
 }
 
 // Receive implements stage.Actor.

@@ -49,7 +49,7 @@ func newReaderRig(t *testing.T, rate string) *readerRig {
 	if rate != "" {
 		static = static.With("remote.log.manager.fetch.max.bytes.per.second", rate)
 	}
-	r.reader = NewReader(&r.store, static)
+	r.reader = NewReader(&r.store, static, setting.Layers{Static: static}.Number("remote.storage.cache.bytes"))
 	logging := stage.ActorFunc(func(c stage.Context) { r.reader.Receive(loggingContext{c, &r.logged}) })
 	r.Actor = stagetest.New(message.RemoteReaderAt(1), logging, nil, 1)
 	return r

@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/format/units"
+	"github.com/troupe-broker/troupe/internal/memory"
 )
 
 // Exit codes.
@@ -30,7 +31,10 @@ const (
 	exitNotReady = 4
 )
 
-func main() { os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
+func main() {
+	memory.SetLimit(memory.Limit()) // a node lowers it
+	os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+}
 
 // run executes a command line and returns the exit code.
 func run(args []string, in io.Reader, out, problems io.Writer) int {

@@ -53,7 +53,8 @@ func (f *clusterFacts) diagnose() Diagnosis {
 		advice = f.adviseOnDeletedUsers()
 	}
 	checks = append(checks, f.checkDisks, f.checkDamage, f.checkCertificates, f.checkClocks, f.checkPorts, f.checkUploads,
-		f.checkCopies, f.checkStoreAgreement, f.checkObjects, f.checkRestores, f.checkBackupAge, f.checkClientState)
+		f.checkCopies, f.checkStoreAgreement, f.checkObjects, f.checkRestores, f.checkBackupAge, f.checkClientState,
+		f.checkMemory)
 	findings := foldClientFindings(f.weighHolds())
 	for _, check := range checks {
 		findings = append(findings, check()...)

@@ -154,6 +154,7 @@ const (
 	FindingPartitionSkew      FindingKind = "partition-skew"
 	FindingHotPartition       FindingKind = "hot-partition"
 
+	FindingMemoryFull              FindingKind = "memory-full"
 	FindingTooManyProducers        FindingKind = "too-many-producers"
 	FindingTooManyGroups           FindingKind = "too-many-groups"
 	FindingTooManyTransactionalIDs FindingKind = "too-many-transactional-ids"
@@ -173,7 +174,7 @@ func sortByHarm(findings []Finding) {
 		FindingDamagedLog, FindingSlowDisk, FindingDiskSaturated, FindingCertificate,
 		FindingHangingTransaction, FindingBlockedRebalance, FindingStuckConsumer,
 		FindingStateTopicExpires, FindingExpiredOnArrival, FindingUnreadRecords, FindingGrowingLag,
-		FindingTooManyProducers, FindingTooManyGroups, FindingTooManyTransactionalIDs,
+		FindingMemoryFull, FindingTooManyProducers, FindingTooManyGroups, FindingTooManyTransactionalIDs,
 		FindingQueueLosesRecords, FindingQueueBacklog, FindingDeadLettersFail, FindingQueueIndexFull, FindingQueueRetention,
 		FindingQueuePaused, FindingQueueHoldsRetention, FindingQueueTTL,
 		FindingNoDeadLetterTopic, FindingMalformedHeaders,

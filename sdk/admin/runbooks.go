@@ -21,6 +21,7 @@ var runbooks = map[FindingKind]string{
 	FindingNodeOnProbation:         "node-on-probation",
 	FindingTooManyProducers:        "producer-flood",
 	FindingTooManyGroups:           "group-flood",
+	FindingMemoryFull:              "memory-full",
 	FindingTooManyTransactionalIDs: "transactional-id-flood",
 	FindingQueueHoldsRetention:     "queue-holds-retention",
 	FindingStateTopicExpires:       "state-topics",

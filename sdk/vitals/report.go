@@ -18,6 +18,8 @@ type Report struct {
 	HasTieredTopics bool `json:"has_tiered_topics,omitempty"`
 	// Restoring are the topics whose restore is not finished, as far as the client may describe them.
 	Restoring []string `json:"restoring,omitempty"`
+	// Memory is nil for nodes up to 0.6.0.
+	Memory *Memory `json:"memory,omitempty"`
 	// ClientState has the producers, groups and transactional IDs. Nodes up to 0.4.0 report none.
 	ClientState []ClientState `json:"client_state,omitempty"`
 	// Expired has the topics, as far as the client may describe them, whose records have expired on

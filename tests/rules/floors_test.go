@@ -40,8 +40,10 @@ const (
 	messages = "actors/message(/.*)?"
 	// schemaFormats matches the packages for schemas that broker and client share.
 	schemaFormats = "internal/format/schemas/.*"
+	// memoryShares matches the table that divides a memory limit.
+	memoryShares = "internal/memory/shares"
 	// shared matches what both the broker and its clients may import.
-	shared = "internal/format/.*|internal/protocol(/lag|/progress)?|sdk/vitals"
+	shared = "internal/format/.*|internal/protocol(/lag|/progress)?|internal/memory(/shares)?|sdk/vitals"
 	// clients matches the SDK without the packages that contain a broker, and all that it stands on.
 	clients = shared + "|internal/client(/.*)?|internal/registry/.*|sdk|sdk/(admin|schema|streams)(/.*)?"
 	// connectors matches the types of connectors, their runtime and the connectors themselves.
@@ -60,13 +62,16 @@ var layers = []layer{
 		allowed: []string{"internal/format/properties"}, forbidden: environment},
 	{name: "formats", packages: []string{"internal/format/.*", "internal/protocol(/lag)?"}, forbidden: environment},
 	{name: "runbooks", packages: []string{"docs"}, forbidden: environment},
+	{name: "shares of memory", packages: []string{memoryShares}, forbidden: environment, actor: true},
+	{name: "limit of memory", packages: []string{"internal/memory"}, allowed: []string{"internal/format/text"}},
 	{name: "B-trees", packages: []string{"internal/sorted"}, forbidden: environment, actor: true},
 	{name: "vitals", packages: []string{"sdk/vitals"}, allowed: []string{"internal/protocol"}, forbidden: environment},
 	{name: "placement policy", packages: []string{"internal/placement"}, forbidden: environment, actor: true},
 	{name: "verdicts", packages: []string{"internal/protocol/progress"}, allowed: []string{shared}, forbidden: environment, actor: true},
 
 	// The broker.
-	{name: "messages", packages: []string{messages}, allowed: []string{storedValues, messages, "internal/protocol", "internal/format/text"},
+	{name: "messages", packages: []string{messages},
+		allowed:   []string{storedValues, messages, memoryShares, "internal/protocol", "internal/format/text"},
 		forbidden: append(environment, "net/http")},
 	{name: "runtime", packages: []string{"actors/stage(/.*)?"}, allowed: []string{"persistence/.*", messages, "actors/stage"}},
 	{name: "state machines", packages: []string{"(actors|transport)/[^/]+/.+"},
@@ -77,6 +82,7 @@ var layers = []layer{
 		forbidden: append(environment, "sync", "sync/atomic"), actor: true},
 	{name: "actors", packages: []string{"actors/.+"},
 		allowed: []string{"persistence/.*", messages, "actors/stage", "own state machines", "actors/broker/image",
+			memoryShares,
 			schemaFormats, "internal/protocol", "actors/registry/(catalog|catalogview|validation)"},
 		forbidden: append(environment, "sync", "sync/atomic"), actor: true},
 	{name: "logins", packages: []string{"transport/login"},

@@ -51,7 +51,7 @@ func (f *fetch) convert(c stage.Context) bool {
 	if f.convertedBytes > 0 {
 		return false
 	}
-	job := &conversion{memory: f.r.conn.opts.requestMemory}
+	job := &conversion{memory: f.r.conn.opts.conversionMemory}
 	if f.r.Version >= 2 {
 		job.format = 1
 	}

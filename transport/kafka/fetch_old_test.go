@@ -100,7 +100,7 @@ func TestDamageIsReportedToOldClients(t *testing.T) {
 // they are sent. While the budget is used up, a conversion waits.
 func TestConversionNeedsMemory(t *testing.T) {
 	b := newBudget(1000)
-	h := newHarness(t, cluster(map[string]int{"t": 1}), func(o *Options) { o.requestMemory = b })
+	h := newHarness(t, cluster(map[string]int{"t": 1}), func(o *Options) { o.conversionMemory = b })
 	h.views[address("t", 0)] = newLog(3)
 	b.used.Add(1000)
 	h.ask(fetchOf(0, 1, "t", 0), 1, 1)

@@ -190,7 +190,7 @@ func TestThousandColdConnectionsShareBoundedMemory(t *testing.T) {
 		}
 		return answered
 	}
-	if n := fetchAll(); n != slots || memory.requests.used.Load() != 0 {
+	if n := fetchAll(); n != slots || memory.requests.use().Bytes != 0 {
 		t.Fatalf("%d connections hold a block, want %d", n, slots)
 	}
 	for _, h := range all {

@@ -22,7 +22,7 @@ func (f *fetch) respond(c stage.Context) {
 	f.dropRemoteReads(w.Response)
 	f.updateSession(c)
 	if f.convertedBytes > 0 {
-		w.reservation.budget = f.r.conn.opts.requestMemory
+		w.reservation.budget = f.r.conn.opts.conversionMemory
 		w.reservation.add(f.convertedBytes)
 	}
 	f.endResponse(c, w, named)

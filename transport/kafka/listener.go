@@ -20,8 +20,8 @@ type Limits struct {
 	// RequestBytes is the largest request (socket.request.max.bytes, 100 MiB).
 	RequestBytes int
 	// QueuedBytes is how many bytes of requests all connections of the listener may hold (256 MiB),
-	// unless Options.Memory bounds all listeners together. Above it no further request is read. One
-	// request is always let in.
+	// unless Options.Memory bounds all listeners together. One request may exceed it, and small ones
+	// do not count.
 	QueuedBytes int64
 	// ConnectionBytes is how many bytes of requests one connection may hold (64 MiB). One request
 	// is always let in.
@@ -69,7 +69,7 @@ type Listener struct {
 	opts   Options
 	limits Limits
 	inner  net.Listener
-	budget *budget
+	intake *intake
 	// peerPorts is used only while the node has no lease.
 	peerPorts peerPorts
 	// loginMemory bounds the large requests of clients that have not authenticated.
@@ -95,9 +95,9 @@ func Listen(address string, st stage.Stage, opts Options, limits Limits) (*Liste
 	if opts.Memory == nil {
 		opts.Memory = NewMemory(limits.QueuedBytes, limits.QueuedBytes)
 	}
-	opts.requestMemory = opts.Memory.requests
+	opts.conversionMemory = opts.Memory.batches
 	opts.nonce = rand.Text
-	l := &Listener{stage: st, opts: opts.withDefaults(), limits: limits, inner: listen, budget: opts.requestMemory, loginMemory: newBudget(loginMemoryBytes),
+	l := &Listener{stage: st, opts: opts.withDefaults(), limits: limits, inner: listen, intake: opts.Memory.requests, loginMemory: newBudget(loginMemoryBytes),
 		sockets: map[*socket]struct{}{}, lastNumber: uint64(opts.Index) << 48}
 	l.capacity.L = &l.mu
 	l.running.Go(l.accept)

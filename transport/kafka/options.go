@@ -66,11 +66,11 @@ type Options struct {
 	// ConfiguredUsers have a password in the settings of any listener of this node.
 	ConfiguredUsers []string
 
-	requestMemory *budget        // the listener's budget; nil: nothing is counted
-	principal     string         // that of the client's certificate; empty: it has none
-	direct        *Direct        // nil: the listener has accepted the client
-	nonce         func() string  // nil: the stage's random numbers
-	policy        *access.Policy // nil: there is no authorizer
+	conversionMemory *budget        // for the old message formats; nil: nothing is counted
+	principal        string         // that of the client's certificate; empty: it has none
+	direct           *Direct        // nil: the listener has accepted the client
+	nonce            func() string  // nil: the stage's random numbers
+	policy           *access.Policy // nil: there is no authorizer
 }
 
 // Metrics counts what clients do. Its methods are called from several goroutines and must not

@@ -37,6 +37,8 @@ const (
 	copyBytesMax = 16 << 10
 	// vectoredWriteBytes is how many bytes a vectored write collects.
 	vectoredWriteBytes = 256 << 10
+	// scarceCopyBytes is the size of a buffer for copies while their share of memory is used up.
+	scarceCopyBytes = 16 << 10
 )
 
 // Respond writes a response after all earlier ones.
@@ -209,10 +211,11 @@ func joinsVectoredWrite(s *logview.Slice) bool {
 
 // vectoredWrite collects bytes for one vectored write.
 type vectoredWrite struct {
-	o      *output
-	list   net.Buffers
-	bytes  int
-	copies [][]byte
+	o     *output
+	list  net.Buffers
+	bytes int
+	// copies has the records that the list takes from files.
+	copies []byte
 }
 
 func (g *vectoredWrite) add(b []byte) error {
@@ -237,12 +240,27 @@ func (g *vectoredWrite) addSlice(s *logview.Slice) error {
 		}
 		return nil
 	}
-	b := bufpool.Get(s.Bytes)[:s.Bytes]
-	g.copies = append(g.copies, b)
-	if _, err := readFull(s.File, b, s.Position); err != nil {
-		return err
+	for at := 0; at < s.Bytes; {
+		if g.copies == nil {
+			g.copies = g.o.takeCopyBuffer(vectoredWriteBytes)
+		}
+		from := len(g.copies)
+		g.copies = g.copies[:min(from+s.Bytes-at, cap(g.copies))]
+		b := g.copies[from:]
+		if _, err := readFull(s.File, b, s.Position+int64(at)); err != nil {
+			return err
+		}
+		at += len(b)
+		if err := g.add(b); err != nil {
+			return err
+		}
+		if len(g.copies) == cap(g.copies) {
+			if err := g.flush(); err != nil {
+				return err
+			}
+		}
 	}
-	return g.add(b)
+	return nil
 }
 
 func (g *vectoredWrite) flush() error {
@@ -259,13 +277,30 @@ func (g *vectoredWrite) flush() error {
 }
 
 func (g *vectoredWrite) recycle() {
-	for _, b := range g.copies {
-		bufpool.Put(b)
-	}
+	g.o.returnCopyBuffer(g.copies)
 	clear(g.list)
 	g.list = g.list[:0]
-	g.copies = g.copies[:0]
+	g.copies = nil
 	g.bytes = 0
+}
+
+// takeCopyBuffer returns an empty buffer for records on their way from a file to the socket. A
+// client that reads nothing keeps it for Limits.Stall, so it is small if many are in use.
+func (o *output) takeCopyBuffer(size int) []byte {
+	share := o.listener.opts.Memory.responses
+	if share.used.Load() >= share.max {
+		size = scarceCopyBytes
+	}
+	b := bufpool.Get(size)
+	share.used.Add(int64(cap(b)))
+	return b
+}
+
+func (o *output) returnCopyBuffer(b []byte) {
+	if b != nil {
+		o.listener.opts.Memory.responses.release(int64(cap(b)))
+		bufpool.Put(b)
+	}
 }
 
 // setWriteDeadline has the next write fail if the client reads nothing for Limits.Stall.
@@ -285,10 +320,10 @@ func (o *output) sendSlice(s *logview.Slice) error {
 		}
 		s = &logview.Slice{File: s.File, Position: s.Position + int64(sent), Bytes: s.Bytes - sent}
 	}
-	b := bufpool.Get(vectoredWriteBytes)
-	defer bufpool.Put(b)
+	b := o.takeCopyBuffer(vectoredWriteBytes)
+	defer o.returnCopyBuffer(b)
 	for at := 0; at < s.Bytes; {
-		chunk := b[:min(vectoredWriteBytes, s.Bytes-at)]
+		chunk := b[:min(cap(b), s.Bytes-at)]
 		if _, err := readFull(s.File, chunk, s.Position+int64(at)); err != nil {
 			return err
 		}

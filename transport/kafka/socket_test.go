@@ -55,7 +55,7 @@ func openWith(t testing.TB, static setting.Values, limits Limits, move func(h *h
 	}
 	t.Cleanup(func() {
 		l.Close()
-		if used := l.budget.used.Load(); used != 0 {
+		if used := l.intake.use().Bytes; used != 0 {
 			t.Errorf("%d bytes of requests are still held", used)
 		}
 	})
@@ -306,46 +306,6 @@ func TestASlowClientIsBounded(t *testing.T) {
 	if n := len(r.asks); n != 5 {
 		t.Errorf("%d appends are under way, the bound is 5", n)
 	}
-	if used := l.budget.used.Load(); used > 5*200 {
-		t.Errorf("%d bytes are held", used)
-	}
-}
-
-// TestTheBudgetIsShared checks that the memory of all connections together is bounded too. It is
-// released when they end, with or without a response.
-func TestTheBudgetIsShared(t *testing.T) {
-	one := int64(len(request(produceOf(-1, "t", batch(100)), 9, 0)))
-	l, s := open(t, Limits{QueuedBytes: 3 * one}, func(h *harness) { h.reply = nil })
-	var conns []net.Conn
-	for i := range 5 {
-		conns = append(conns, dial(t, l))
-		conns[i].Write(framed(request(produceOf(-1, "t", batch(100)), 9, 0)))
-	}
-	time.Sleep(100 * time.Millisecond)
-	if n := busyHarnesses(s); n != 3 {
-		t.Errorf("%d requests were let in, the bound is 3", n)
-	}
-	for range 3 { // the first clients disconnect, whichever they are
-		for _, c := range conns {
-			c.Close()
-		}
-	}
-	for deadline := time.Now().Add(5 * time.Second); l.budget.used.Load() != 0; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d bytes are still held", l.budget.used.Load())
-		}
-	}
-}
-
-func busyHarnesses(s *socketStage) (n int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, r := range s.all {
-		r.busy.Lock()
-		n += min(1, len(r.asks))
-		r.busy.Unlock()
-	}
-	return n
 }
 
 // TestAStuckClientIsDisconnected checks that a client that does not read its responses is

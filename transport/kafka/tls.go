@@ -12,7 +12,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/troupe-broker/troupe/persistence/bufpool"
 	"github.com/troupe-broker/troupe/transport/sockets"
 )
 
@@ -126,8 +125,8 @@ func (o *output) writeRecords(b []byte) bool {
 // sendEncrypted writes responses. Bytes and slices pass through one buffer, so that the records are
 // full.
 func (o *output) sendEncrypted(batch []*Response) error {
-	plain := bufpool.Get(sockets.EncryptBytes)[:0]
-	defer bufpool.Put(plain)
+	plain := o.takeCopyBuffer(sockets.EncryptBytes)
+	defer o.returnCopyBuffer(plain)
 	flush := func() error {
 		if err := o.records.Encrypt(o.conn, plain); err != nil {
 			return err
@@ -140,13 +139,13 @@ func (o *output) sendEncrypted(batch []*Response) error {
 	}
 	// next returns room for up to n bytes.
 	next := func(n int) ([]byte, error) {
-		if len(plain) == sockets.EncryptBytes {
+		if len(plain) == cap(plain) {
 			if err := flush(); err != nil {
 				return nil, err
 			}
 		}
 		from := len(plain)
-		plain = plain[:min(from+n, sockets.EncryptBytes)]
+		plain = plain[:min(from+n, cap(plain))]
 		return plain[from:], nil
 	}
 	add := func(b []byte) error {

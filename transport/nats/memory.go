@@ -5,19 +5,20 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"math"
+
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 )
 
 // memoryMax is the largest limit of memory that makes a difference to the listener.
 const memoryMax = 16 << 30
 
-// limitMemory divides the node's memory: a quarter for messages that clients have not read, and an
-// eighth each for messages that they are sending and for those that wait for the disk. It is called
-// before the bridge is used.
+// limitMemory takes the bridge's shares of the node's memory. It is called before the bridge is
+// used.
 func (b *bridge) limitMemory(o *Options) {
 	limit := min(cmp.Or(o.MemoryBytes, memoryMax), memoryMax, math.MaxInt)
-	b.readers.budget = int(max(limit/4, readersBudgetMin))
-	b.payloads = newPayloads(int(limit / 8))
-	b.queueBytes = int(min(limit/8, queueBytesMax))
+	b.readers.budget = int(shares.NATSUnread.Of(limit))
+	b.payloads = newPayloads(int(shares.NATSIncoming.Of(limit)))
+	b.queueBytes = int(shares.NATSUnsynced.Of(limit))
 	if o.Cluster.Name != "" {
 		// Clients cannot guess it, and it reveals nothing to leaf nodes, which see all subscriptions.
 		token := sha256.Sum256([]byte("slow readers " + o.Cluster.Name + " " + o.Cluster.Secret))
@@ -26,10 +27,6 @@ func (b *bridge) limitMemory(o *Options) {
 }
 
 const (
-	// readersBudgetMin has room for the largest message.
-	readersBudgetMin = 32 << 20
-	// queueBytesMax is enough to keep a disk busy.
-	queueBytesMax = 256 << 20
 	// backlogBytes is enough to keep the server busy while a stream pauses.
 	backlogBytes = 4 << 20
 	// turnMin is the least that a consumer delivers at a time: one read of the log.

@@ -233,7 +233,7 @@ func TestFloodsKeepTheirOrder(t *testing.T) {
 func TestLongRunsNeedSpareMemory(t *testing.T) {
 	for _, c := range []struct{ budget, clients, want int }{
 		{1 << 30, 0, runBytesMax}, {1 << 30, 128, runBytesMax}, {1 << 30, 256, 256 << 10},
-		{1 << 30, 5000, runBytes}, {readersBudgetMin, 16, runBytes},
+		{1 << 30, 5000, runBytes}, {32 << 20, 16, runBytes},
 	} {
 		d := door{bridge: newBridge(nil, nil, nil), gates: map[*gate]struct{}{}}
 		d.bridge.readers.budget = c.budget

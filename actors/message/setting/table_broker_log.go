@@ -96,7 +96,8 @@ var brokerLog = []Setting{
 	{Name: "log.cleaner.io.max.bytes.per.second", Type: Double, Default: "1.7976931348623157E308", Dynamic: ClusterWide,
 		Doc: "Maximum rate at which compaction reads and writes."},
 	{Name: "log.cleaner.dedupe.buffer.size", Type: Long, Default: "134217728", Dynamic: ClusterWide,
-		Doc: "Memory for the keys of all logs that are compacted at once, 24 bytes for each key. A log with more new keys takes several passes."},
+		Doc: "Memory for the keys of all logs that are compacted at once, 24 bytes for each key. " +
+			"A log with more new keys takes several passes. Unless it is set, a node with little memory takes less."},
 	{Name: "log.cleaner.io.buffer.size", Type: Int, Default: "524288", Min: 0, MinSet: true, Dynamic: ClusterWide,
 		Doc: "Memory for compaction's reads and writes."},
 	{Name: "log.cleaner.io.buffer.load.factor", Type: Double, Default: "0.9", Dynamic: ClusterWide,

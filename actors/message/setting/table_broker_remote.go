@@ -16,7 +16,8 @@ var brokerRemote = []Setting{
 	{Name: "remote.storage.take.over.from", Type: String, Default: "", TroupeOnly: true,
 		Doc: "The id of a lost cluster that holds the object store. Nodes then start and only read it, until troupe restore takes it over."},
 	{Name: "remote.storage.cache.bytes", Type: Long, Default: "134217728", Min: 1 << 20, MinSet: true, TroupeOnly: true,
-		Doc: "Memory for records that were read from the object store."},
+		Doc: "Memory for records that were read from the object store. " +
+			"Unless it is set, a node with little memory takes less."},
 	{Name: "remote.storage.object.bytes", Type: Int, Default: "33554432", Min: 1, MinSet: true, Max: 128 << 20, MaxSet: true,
 		Dynamic: ClusterWide, TroupeOnly: true,
 		Doc: "Bytes of records in one object. A partition uploads as soon as it has that many new ones."},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 )
 
 const (
@@ -30,13 +31,13 @@ type Node struct {
 // New returns empty ledgers for a node with a memory limit; zero stands for 1 GiB.
 func New(l setting.Layers, memoryBytes int64) *Node {
 	memory := min(max(cmp.Or(memoryBytes, 1<<30), memoryMin), memoryMax)
-	limit := func(name string, share int64) Limit {
-		return Limit{Setting: name, Bytes: min(cmp.Or(l.Number(name), memory/share), 1<<50)}
+	limit := func(s *shares.Share) Limit {
+		return Limit{Setting: s.Setting, Bytes: min(l.Share(s, memory), 1<<50)}
 	}
 	return &Node{
-		Producers:        NewProducers(limit("producer.state.max.bytes", 4), l.Millis("producer.id.protection.ms")),
-		Groups:           NewCoordinators(limit("group.state.max.bytes", 8)),
-		TransactionalIDs: NewCoordinators(limit("transaction.state.max.bytes", 16)),
+		Producers:        NewProducers(limit(shares.Producers), l.Millis("producer.id.protection.ms")),
+		Groups:           NewCoordinators(limit(shares.Groups)),
+		TransactionalIDs: NewCoordinators(limit(shares.TransactionalIDs)),
 	}
 }
 

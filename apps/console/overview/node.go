@@ -73,6 +73,9 @@ func nodePage(r *web.Request) (*web.Page, error) {
 	if n.reports() {
 		page.Add(portsTable(r, n.vitals))
 	}
+	if n.reports() && n.vitals.Memory != nil {
+		page.Add(memoryTable(r, n.vitals.Memory))
+	}
 	if n.reports() && len(n.vitals.Certificates) > 0 {
 		page.Add(certificatesTable(r, n.vitals))
 	}

@@ -1,4 +1,4 @@
-package node
+package memory
 
 import (
 	"math"
@@ -44,7 +44,7 @@ func TestTheSmallestLimitOfTheControlGroupsCounts(t *testing.T) {
 	if cgroupMemoryLimit(fstest.MapFS{}) != math.MaxInt64 {
 		t.Error("a system without control groups has a limit")
 	}
-	if machineMemory() < 1<<20 || cgroupMemoryLimit(os.DirFS("/")) < 1<<20 {
+	if Available() < 1<<20 || cgroupMemoryLimit(os.DirFS("/")) < 1<<20 {
 		t.Error("this machine has less than a megabyte")
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package memory
 
 import (
 	"io/fs"

@@ -1,0 +1,55 @@
+// Package memory finds out how much memory the process may use, and tells Go's runtime. Package
+// shares divides that limit.
+//
+// The kernel kills a process that exceeds what is [Available]. The [Limit] is lower, because it is
+// soft: near it the runtime collects more garbage, and above it only [IsExceeded] slows work down.
+package memory
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"runtime/debug"
+	"sync"
+
+	"github.com/troupe-broker/troupe/internal/format/text"
+)
+
+// Available returns the memory of the machine, or less if the process's control groups allow less.
+// It returns math.MaxInt64 if neither is known.
+func Available() int64 { return available() }
+
+var available = sync.OnceValue(func() int64 {
+	total := installed()
+	if total <= 0 {
+		total = math.MaxInt64
+	}
+	return min(total, cgroupMemoryLimit(os.DirFS("/")))
+})
+
+// Limit returns the soft limit of the process: that of Go's runtime, or three quarters of what is
+// available if the runtime has none. A library calls only this, and leaves the runtime alone.
+func Limit() int64 {
+	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 {
+		return limit
+	}
+	return Available() / 4 * 3
+}
+
+// SetLimit sets the limit of Go's runtime, unless GOMEMLIMIT has set it.
+func SetLimit(bytes int64) {
+	if os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(bytes)
+	}
+}
+
+// Shortfall returns a warning if less is available than a program needs; otherwise nothing.
+func Shortfall(program string, needed int64) string { return shortfall(program, needed, Available()) }
+
+func shortfall(program string, needed, has int64) string {
+	if has >= needed {
+		return ""
+	}
+	return fmt.Sprintf("%s needs at least %s of memory and has %s, so the kernel may kill it",
+		program, text.Bytes(needed), text.Bytes(has))
+}
