@@ -226,6 +226,7 @@ func (k *compaction) begin(c stage.Context, l localLog, producers *producers.Pro
 func (l localLog) cleanOptions(c stage.Context, end int64, retained map[int64]logview.ProducerOffsets, m *message.Compact) log.CompactionOptions {
 	o := log.CompactionOptions{End: end, DedupeBufferBytes: m.DedupeBufferBytes, DedupeBufferLoadFactor: m.DedupeBufferLoadFactor, IOBufferBytes: m.IOBufferBytes, Now: c.Now(), Producers: retained,
 		DeleteRetention: millisDuration(l.leadership.Config.DeleteRetentionMillis)}
+	o.KeepTombstones = c.Now().Before(l.leadership.Config.RetentionPauseEnd()) // all of them
 	o.Class = vfs.Compaction
 	if l.leadership.Internal {
 		o.Class = vfs.Upkeep

@@ -13,9 +13,12 @@ import (
 	"github.com/troupe-broker/troupe/persistence/backup"
 )
 
+// tombstoneMillisDefault is Kafka's delete.retention.ms. A backup does not have its cluster's.
+const tombstoneMillisDefault = 24 * 60 * 60 * 1000
+
 // expiry is what the limits of a topic do to its restored records.
 type expiry struct {
-	// pause is 0 unless records would expire before its end.
+	// pause is 0 unless records or tombstones would expire before its end.
 	pause time.Duration
 	// byAge has a clause for each limit of age that records have passed.
 	byAge []string
@@ -72,11 +75,20 @@ func expiryOf(topic string, configs map[string]string, defaults backup.Retention
 		e.warnings = append(e.warnings, fmt.Sprintf("the stream %s deletes the messages whose own TTL has passed: "+
 			"to read them, restore it with --topic %[1]s=NEW", topic))
 	}
-	if !strings.Contains(cmp.Or(configs["cleanup.policy"], defaults.Policy), "delete") {
-		return e
+	policy, millis := cmp.Or(configs["cleanup.policy"], defaults.Policy), int64(-1)
+	deletes := strings.Contains(policy, "delete")
+	if deletes {
+		millis = limitOf(configs, "retention.ms", defaults.Millis)
 	}
-	if millis := limitOf(configs, "retention.ms", defaults.Millis); millis >= 0 {
+	if millis >= 0 {
 		e.addAge(topic, isBucket, "retention", millis, c)
+	}
+	if e.pause == 0 && strings.Contains(policy, "compact") {
+		kept := limitOf(configs, "delete.retention.ms", tombstoneMillisDefault)
+		e.pause = protocol.TombstonePause(topic, isBucket, c.age, kept, millis)
+	}
+	if !deletes {
+		return e
 	}
 	if bytes := limitOf(configs, "retention.bytes", defaults.Bytes); bytes >= 0 && c.bytes > bytes {
 		e.warnings = append(e.warnings, topic+" has more than its retention.bytes, and can delete its oldest records"+

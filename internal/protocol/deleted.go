@@ -87,6 +87,8 @@ type DeletedTopic struct {
 	Settings map[string]string `json:"settings,omitempty"`
 	// IsBucket is set for a key-value bucket or an object store. Release 0.6 does not report it.
 	IsBucket bool `json:"is_bucket,omitempty"`
+	// TombstoneMillis is delete.retention.ms of a compacted topic. Release 0.6 does not report it.
+	TombstoneMillis int64 `json:"tombstone_ms,omitempty"`
 }
 
 // DeletedLog is a partition of a deleted topic.

@@ -25,5 +25,20 @@ func RetentionPause(topic string, isBucket bool, limitMillis int64) time.Duratio
 	return max(time.Duration(min(limitMillis, retentionPauseMax.Milliseconds()))*time.Millisecond, retentionPauseMin)
 }
 
+// TombstonePause returns how long a compacted topic keeps old tombstones after its return; 0 unless
+// its absence has used up half of the time that readers have for them. A reader that misses a
+// tombstone keeps the deleted key for ever.
+//
+// keptMillis is delete.retention.ms. limitMillis is the topic's limit of age, or -1.
+func TombstonePause(topic string, isBucket bool, absence time.Duration, keptMillis, limitMillis int64) time.Duration {
+	if absence.Milliseconds() <= keptMillis/2 {
+		return 0
+	}
+	if limitMillis >= 0 {
+		keptMillis = min(keptMillis, limitMillis)
+	}
+	return RetentionPause(topic, isBucket, keptMillis)
+}
+
 // PauseEnd returns the value of [RetentionPausedUntil] for a time.
 func PauseEnd(t time.Time) string { return t.UTC().Format(time.RFC3339) }

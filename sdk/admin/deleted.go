@@ -33,6 +33,8 @@ type DeletedTopic struct {
 	leaders  []int32
 	alias    string
 	isBucket bool
+	// tombstoneMillis is 0 unless the topic is compacted.
+	tombstoneMillis int64
 }
 
 // DeletedOptions are the options of [Client.DeletedTopics].
@@ -91,7 +93,7 @@ func (c *Client) DeletedTopics(ctx context.Context, options DeletedOptions) ([]D
 	for _, t := range reply.Topics {
 		all = append(all, DeletedTopic{Name: t.Name, ID: t.ID, Partitions: len(t.Leaders), DeletedAt: t.DeletedAt,
 			DeletedBy: t.DeletedBy, PurgeAt: now.Add(t.Left).Truncate(time.Second), Records: -1, Bytes: -1,
-			leaders: t.Leaders, alias: t.Alias, isBucket: t.IsBucket})
+			leaders: t.Leaders, alias: t.Alias, isBucket: t.IsBucket, tombstoneMillis: t.TombstoneMillis})
 	}
 	if options.Sizes {
 		logs := measureDeleted(ctx, c, filter, all...)

@@ -108,18 +108,30 @@ func (c *Client) UndeleteTopic(ctx context.Context, name string, options Undelet
 	return u, err
 }
 
-// planPause adds retention.paused.until to a dry run that has passed, if records would expire
-// before that time. byAge counts the records that have expired already.
+// neededPause returns 0 unless records or tombstones would expire soon after the topic's return.
+// byAge counts the records that have expired already.
+func neededPause(ctx context.Context, c *Client, t DeletedTopic, name string, limitMillis, byAge int64) time.Duration {
+	pause := protocol.RetentionPause(name, t.isBucket, limitMillis)
+	if pause > 0 && byAge == 0 {
+		_, byAge = countExpired(ctx, c, t, protocol.DeletedReply{RetentionMillis: limitMillis}, pause)
+	}
+	switch {
+	case byAge > 0:
+		return pause
+	case t.tombstoneMillis > 0:
+		return protocol.TombstonePause(name, t.isBucket, time.Since(t.DeletedAt), t.tombstoneMillis, limitMillis)
+	}
+	return 0
+}
+
+// planPause adds retention.paused.until to a dry run that has passed, if that is needed.
 func (u *Undeleted) planPause(ctx context.Context, c *Client, q *protocol.Undelete,
 	limitMillis, byAge int64) (isRefused bool, err error) {
-	pause := protocol.RetentionPause(q.Name, u.Topic.isBucket, limitMillis)
-	if _, isChosen := q.Settings[protocol.RetentionPausedUntil]; isChosen || pause == 0 {
+	if _, isChosen := q.Settings[protocol.RetentionPausedUntil]; isChosen {
 		return false, nil
 	}
-	if byAge == 0 {
-		_, byAge = countExpired(ctx, c, u.Topic, protocol.DeletedReply{RetentionMillis: limitMillis}, pause)
-	}
-	if byAge == 0 {
+	pause := neededPause(ctx, c, u.Topic, q.Name, limitMillis, byAge)
+	if pause == 0 {
 		return false, nil
 	}
 	end, paused := time.Now().Add(pause).Truncate(time.Second), *q

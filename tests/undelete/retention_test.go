@@ -52,6 +52,41 @@ func TestOldRecordsStayAfterTheirReturn(t *testing.T) {
 	c.awaitEmpty("orders")
 }
 
+// A group may not have read a tombstone before the topic went away.
+func TestOldTombstonesStayAfterTheirReturn(t *testing.T) {
+	c, store := start(t, 1, "log.cleaner.backoff.ms=50"), t.TempDir()
+	c.run("topic create users -p 1 -c cleanup.policy=compact -c segment.ms=1 -c delete.retention.ms=1 " +
+		"-c min.cleanable.dirty.ratio=0")
+	client := c.NewClient(t)
+	put := func(topic, key string, value []byte) {
+		c.must(client.ProduceSync(c.ctx(), &kgo.Record{Topic: topic, Key: []byte(key), Value: value}).FirstErr())
+	}
+	put("users", "anna", nil)
+	c.run("backup create " + store)
+	c.run("topic delete users")
+	c.run("topic undelete users --as undeleted")
+	c.run("restore " + store + " --topic users=restored")
+	c.run("restore " + store + " --topic users=unprotected --allow-expiry")
+	topics := []string{"undeleted", "restored", "unprotected"}
+	hasTombstone := func(topic string) bool {
+		reader := c.NewClient(t, kgo.ConsumeTopics(topic))
+		defer reader.Close()
+		return reader.PollRecords(c.ctx(), 1).Records()[0].Value == nil
+	}
+	for range 2 { // the topics are compacted in no particular order
+		wait.Until(t, patience, "compaction removes the unprotected tombstone", func() bool {
+			for _, topic := range topics {
+				put(topic, "ben", []byte("v"))
+			}
+			return !hasTombstone("unprotected")
+		})
+		time.Sleep(300 * time.Millisecond)
+	}
+	if !hasTombstone("undeleted") || !hasTombstone("restored") {
+		t.Error("a tombstone is gone")
+	}
+}
+
 func TestOnlyABucketReturnsWithoutAPause(t *testing.T) {
 	c := startWithOldRecords(t)
 	c.run("topic create KV_orders -p 1")

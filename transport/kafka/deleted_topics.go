@@ -103,6 +103,9 @@ func onListDeleted(q ownRequest, c stage.Context, query *protocol.DeletedQuery) 
 			listed.Alias = t.Name
 			listed.Settings = deletedSettings(q.Request, t)
 			listed.IsBucket = setting.IsBucket(d.Name, q.Image.Config(message.ResourceTopic, t.Name)["nats.subjects"])
+			if config := q.Image.TopicConfig(t, q.Layers()); config.CleanupCompact {
+				listed.TombstoneMillis = config.DeleteRetentionMillis
+			}
 			if showsClients {
 				listed.DeletedBy = d.By
 			}

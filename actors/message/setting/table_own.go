@@ -14,7 +14,8 @@ var topicOwn = []Setting{
 			"Retention and compaction still apply. See docs/develop/topics.md."},
 	{Name: "retention.paused.until", Type: String, Default: "", Validator: validateTime, TroupeOnly: true,
 		Doc: "Time before which neither retention.ms nor a stream's max_age deletes records, such as " +
-			"2027-01-31T18:00:00Z. A restore or an undelete of old records sets it. See docs/operate/backup.md."},
+			"2027-01-31T18:00:00Z. Compaction keeps tombstones until then. " +
+			"A restore or an undelete of old records sets it. See docs/operate/backup.md."},
 	{Name: "origin.topics", Type: List, Default: "", TroupeOnly: true,
 		Doc: "Topics whose records were copied into this one. The console applies their masking rules here too. " +
 			"A restore under another name sets it. See docs/operate/console-reference.md."},
