@@ -39,7 +39,7 @@ type memoryShares struct {
 	samples map[*shares.Share]shareSample
 }
 
-// shareSample has the waits of a share at the last sample, and for how many samples they have grown.
+// shareSample has the waits of a share at the last sample, and in how many samples they grew.
 type shareSample struct {
 	waits int64
 	grown int
@@ -102,17 +102,19 @@ func (m *memoryShares) report(visible kafka.Visible) *vitals.Memory {
 	defer m.mu.Unlock()
 	report := &vitals.Memory{Limit: memory.Limit(), Live: memory.Live()}
 	for _, u := range m.uses() {
-		one := vitals.MemoryShare{Name: u.Share.Name, Holds: u.Share.Holds, Setting: u.Share.Setting,
+		share := vitals.MemoryShare{Name: u.Share.Name, Holds: u.Share.Holds, Setting: u.Share.Setting,
 			Bytes: u.Bytes, BytesMax: u.BytesMax}
 		if grown := m.samples[u.Share].grown; grown >= fullSamples {
-			one.FullFor, one.Effect = time.Duration(grown)*memoryCheckInterval, u.Share.WhenFull
+			share.FullFor = time.Duration(grown) * memoryCheckInterval
+			share.Effect = u.Share.WhenFull
 		}
 		for _, h := range u.Holders {
 			if resource, isGuarded := holderResources[h.Kind]; !isGuarded || visible(resource, h.Name) {
-				one.Holders = append(one.Holders, vitals.MemoryHolder{Kind: string(h.Kind), Name: h.Name, Bytes: h.Bytes})
+				share.Holders = append(share.Holders,
+					vitals.MemoryHolder{Kind: string(h.Kind), Name: h.Name, Bytes: h.Bytes})
 			}
 		}
-		report.Shares = append(report.Shares, one)
+		report.Shares = append(report.Shares, share)
 	}
 	return report
 }

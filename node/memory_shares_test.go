@@ -10,7 +10,8 @@ import (
 
 func TestAShareIsFullWhileClientsKeepWaiting(t *testing.T) {
 	use := shares.Use{Share: shares.Requests, Holders: []shares.Holder{
-		{Kind: shares.Host, Name: "192.0.2.7"}, {Kind: shares.Topic, Name: "secret"}, {Kind: shares.Group, Name: "open"}}}
+		{Kind: shares.Host, Name: "192.0.2.7"}, {Kind: shares.Topic, Name: "secret"},
+		{Kind: shares.Group, Name: "open"}}}
 	var m memoryShares
 	m.add(func() []shares.Use { return []shares.Use{use} })
 	for i, step := range []struct {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
-	"github.com/troupe-broker/troupe/persistence/bufpool"
 	"github.com/troupe-broker/troupe/internal/memory/shares"
+	"github.com/troupe-broker/troupe/persistence/bufpool"
 )
 
 const (

@@ -33,7 +33,7 @@ func checkNodeMemory(id int32, m *vitals.Memory) []Finding {
 				found.Remedy += " If it has memory to spare, raise " + s.Setting + "."
 			}
 		}
-		if s.FullFor > 0 || isExceeded && s.Bytes > m.Limit/16 {
+		if isCause := isExceeded && s.Bytes > m.Limit/16; isCause || s.FullFor > 0 {
 			found.Evidence = append(found.Evidence, shareEvidence(s)...)
 		}
 	}
@@ -44,7 +44,8 @@ func checkNodeMemory(id int32, m *vitals.Memory) []Finding {
 }
 
 func shareEvidence(s vitals.MemoryShare) []string {
-	lines := []string{fmt.Sprintf("The share %s has %s of %s in use.", s.Name, text.Bytes(s.Bytes), text.Bytes(s.BytesMax))}
+	lines := []string{fmt.Sprintf("The share %s has %s of %s in use.",
+		s.Name, text.Bytes(s.Bytes), text.Bytes(s.BytesMax))}
 	for _, h := range s.Holders {
 		lines = append(lines, fmt.Sprintf("The %s %s holds %s of it.", h.Kind, h.Name, text.Bytes(h.Bytes)))
 	}

@@ -13,15 +13,15 @@ type Memory struct {
 
 // MemoryShare is the part of a node's memory limit for one kind of data.
 type MemoryShare struct {
-	// Name is that of the metrics, and Holds describes the data.
+	// Name is its label in metrics, and Holds describes the data.
 	Name  string `json:"name"`
 	Holds string `json:"holds"`
 	// BytesMax is the limit of Bytes. Setting changes it; it is empty if only the memory limit does.
 	Bytes    int64  `json:"bytes"`
 	BytesMax int64  `json:"bytes_max"`
 	Setting  string `json:"setting,omitempty"`
-	// FullFor is for about how long clients have been delayed or refused, and Effect says how. Both
-	// are zero unless that goes on.
+	// FullFor is for about how long clients have been delayed or refused, and Effect describes
+	// that. Both are zero unless it goes on.
 	FullFor time.Duration `json:"full_for,omitempty"`
 	Effect  string        `json:"effect,omitempty"`
 	// Holders hold most of it, the largest first. They are only those that the client may describe.

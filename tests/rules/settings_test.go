@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 )
 
 // settingTables matches the files that name settings without using them.
@@ -30,6 +31,9 @@ var composedNames = regexp.MustCompile(`^(offsets\.topic|transaction\.state\.log
 // name is in the code, or if it is the default of a setting that is used.
 func TestNoEffectMarksUnusedSettings(t *testing.T) {
 	named := map[string]bool{}
+	for _, s := range shares.Node {
+		named[s.Setting] = true
+	}
 	eachGoFile(t, func(folder string, file *ast.File, files *token.FileSet) {
 		path := filepath.ToSlash(files.Position(file.Pos()).Filename)
 		if !product.MatchString(folder) && path != "cmd/troupe/console_node.go" || settingTables.MatchString(path) {

@@ -125,7 +125,8 @@ func (b *body) grow() error {
 func (b *body) move(room int) {
 	moved := append(bufpool.Get(room), b.bytes...)
 	bufpool.Put(b.bytes)
-	b.bytes, b.room = moved, room
+	b.bytes = moved
+	b.room = room
 }
 
 // checkPace keeps a slow client from holding up the others. It counts intervals and not time, so a
@@ -134,7 +135,8 @@ func (b *body) checkPace() error {
 	intake := b.in.listener.intake
 	othersWait, hasOverdraft := intake.blocks(&b.in.claim)
 	if !othersWait || len(b.bytes)-b.pacedBytes >= paceBytes {
-		b.pacedBytes, b.slowIntervals = len(b.bytes), 0
+		b.pacedBytes = len(b.bytes)
+		b.slowIntervals = 0
 		return b.setDeadline()
 	}
 	if b.slowIntervals++; hasOverdraft && b.slowIntervals >= overdraftIntervals {

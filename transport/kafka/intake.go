@@ -88,7 +88,8 @@ func (t *intake) takeOrQueue(c *claim, bytes int64) bool {
 		t.lastNumber++
 		c.number = t.lastNumber
 	}
-	if c.wants = bytes; t.overdraft == c || t.admit(c, t.limit()) {
+	c.wants = bytes
+	if t.overdraft == c || t.admit(c, t.limit()) {
 		return true
 	}
 	c.granted = make(chan struct{})
@@ -134,7 +135,8 @@ func (t *intake) resize(c *claim, bytes int64) {
 
 func (t *intake) count(host string, bytes int64) {
 	t.used += bytes
-	if t.byHost[host] += bytes; t.byHost[host] == 0 {
+	t.byHost[host] += bytes
+	if t.byHost[host] == 0 {
 		delete(t.byHost, host)
 	}
 }

@@ -85,16 +85,16 @@ func awaitIntake(t *testing.T, l *Listener, what string, is func(i *intake) bool
 // The memory of all connections together is bounded, and small requests pass.
 func TestRequestsWaitInTheirSocketsAndSmallOnesPass(t *testing.T) {
 	frame := largeProduce(3000)
-	one := int64(len(frame) - 4)
-	l, _ := open(t, Limits{QueuedBytes: 3 * one}, func(h *harness) { h.reply = nil })
+	size := int64(len(frame) - 4)
+	l, _ := open(t, Limits{QueuedBytes: 3 * size}, func(h *harness) { h.reply = nil })
 	for range 10 {
 		go dial(t, l).Write(frame)
 	}
-	awaitIntake(t, l, "six requests wait", func(i *intake) bool { return len(i.queue) == 6 && i.used == 4*one })
+	awaitIntake(t, l, "six requests wait", func(i *intake) bool { return len(i.queue) == 6 && i.used == 4*size })
 	conn := dial(t, l)
 	conn.Write(framed(request(kmsg.NewPtrApiVersionsRequest(), 0, 1)))
 	receive(t, conn, kmsg.NewPtrApiVersionsResponse(), 0, 1)
-	if u := l.intake.use(); u.Bytes != 4*one || u.Waits < 6 || u.Holders[0].Name != "127.0.0.1" {
+	if u := l.intake.use(); u.Bytes != 4*size || u.Waits < 6 || u.Holders[0].Name != "127.0.0.1" {
 		t.Errorf("it reports %+v", u)
 	}
 }

@@ -97,7 +97,8 @@ func Listen(address string, st stage.Stage, opts Options, limits Limits) (*Liste
 	}
 	opts.conversionMemory = opts.Memory.batches
 	opts.nonce = rand.Text
-	l := &Listener{stage: st, opts: opts.withDefaults(), limits: limits, inner: listen, intake: opts.Memory.requests, loginMemory: newBudget(loginMemoryBytes),
+	l := &Listener{stage: st, opts: opts.withDefaults(), limits: limits, inner: listen,
+		intake: opts.Memory.requests, loginMemory: newBudget(loginMemoryBytes),
 		sockets: map[*socket]struct{}{}, lastNumber: uint64(opts.Index) << 48}
 	l.capacity.L = &l.mu
 	l.running.Go(l.accept)

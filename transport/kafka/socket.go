@@ -187,7 +187,8 @@ func (s *socket) readRequest(size int) (body []byte, counted int, err error) {
 	if !isOpen {
 		return nil, 0, net.ErrClosed
 	}
-	if body, err = s.input.readBody(size, held > headBytes); err != nil {
+	body, err = s.input.readBody(size, held > headBytes)
+	if err != nil {
 		s.requestDone(size, 0)
 		return nil, 0, err
 	}

@@ -10,7 +10,7 @@ func ofNode(s Share) *Share {
 	return &s
 }
 
-// What a node keeps.
+// These shares stay in a node.
 var (
 	Producers = ofNode(Share{Name: "producers", Divisor: 4, Setting: "producer.state.max.bytes",
 		Holds: "idempotent producers", WhenFull: "new producers are slowed down"})
@@ -31,7 +31,7 @@ var (
 		WhenFull: "they are written sooner"})
 )
 
-// What passes through a node for Kafka clients and other nodes.
+// These shares pass through a node for Kafka clients and other nodes.
 var (
 	Requests = ofNode(Share{Name: "requests", Divisor: 4, Setting: "queued.max.request.bytes", InTransit: true,
 		Holds: "requests of Kafka clients", WhenFull: "requests wait in their sockets"})
@@ -53,7 +53,7 @@ var (
 		Holds: "the kernel's buffers of a link to another node", WhenFull: "replicas copy more slowly"})
 )
 
-// What passes through a node for NATS and registry clients.
+// These shares pass through a node for NATS and registry clients.
 var (
 	NATSIncoming = ofNode(Share{Name: "nats_incoming", Divisor: 8, InTransit: true,
 		Holds: "messages above 64 KiB that NATS clients are sending", WhenFull: "messages wait in their sockets"})

@@ -6,7 +6,7 @@ package shares
 type Share struct {
 	// Name identifies it in metrics and reports.
 	Name string
-	// Holds says what it is for, and WhenFull what happens at its limit.
+	// Holds describes its data, and WhenFull the effect of its limit.
 	Holds, WhenFull string
 	// Divisor divides the memory limit. Min and Max bound the result, unless they are zero.
 	Divisor, Min, Max int64

@@ -18,8 +18,8 @@ func TestAShareHasBounds(t *testing.T) {
 	}
 }
 
-// A node's limit is half of its container. What it keeps must leave a quarter of the container for
-// the bytes in transit and for the runtime.
+// A node's limit is half of its container. Its lasting state must leave a quarter of the container
+// for the bytes in transit and for the runtime.
 func TestWhatANodeKeepsFitsItsContainer(t *testing.T) {
 	for _, container := range []int64{256 * mib, 1024 * mib, 64 << 30} {
 		var kept int64

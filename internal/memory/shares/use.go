@@ -14,11 +14,11 @@ type Use struct {
 	Bytes, BytesMax int64
 	// Waits counts how often clients were delayed or refused for lack of room, since the start.
 	Waits int64
-	// Holders are those that hold most, the largest first.
+	// Holders hold most of it, the largest first.
 	Holders []Holder
 }
 
-// HolderKind says what the name of a Holder is.
+// HolderKind is the type of a Holder.
 type HolderKind string
 
 // The kinds of holders.
