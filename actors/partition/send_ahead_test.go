@@ -338,7 +338,8 @@ func TestFollowersOfASlowDiskStayWithinTheLimit(t *testing.T) {
 	journaled := 0
 	for range 1000 {
 		h := newHarness(t)
-		h.new = New(Options{ID: here, Leadership: leadership, MemoryBytes: shares.Followers.Divisor * share, Ledger: ledger})
+		h.new = New(Options{ID: here, Leadership: leadership,
+			MemoryBytes: shares.Followers.Divisor * share, Ledger: ledger})
 		h.silentDisk = true // and so is the leader
 		h.start()
 		h.send(&message.Recovered{})

@@ -66,7 +66,9 @@ func TestAJobThatWasLeftUnreadLosesNoAttempt(t *testing.T) {
 }
 
 func TestAJobThatWasReadAndGotNoResponseFails(t *testing.T) {
-	got := resultsOf(t, newSuspects(1), []byte("x"), func(_ net.Listener, conn *net.TCPConn, _ int) { readRequest(conn) })
+	got := resultsOf(t, newSuspects(1), []byte("x"), func(_ net.Listener, conn *net.TCPConn, _ int) {
+		readRequest(conn)
+	})
 	if !slices.Equal(got, []string{resultFailed}) {
 		t.Errorf("the runs are %v", got)
 	}
