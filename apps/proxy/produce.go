@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/sdk"
 )
 
@@ -25,7 +26,7 @@ const (
 
 var internalTopics = []string{"__consumer_offsets", "__transaction_state", "__share_group_state"}
 
-// produce parses, encodes and checks the whole request before its first write.
+// produce parses, encodes and checks the whole request before it registers or writes anything.
 func produce(x *exchange) error {
 	at, err := placeOf(x.r)
 	if err != nil {
@@ -49,10 +50,14 @@ func produce(x *exchange) error {
 	}
 	ctx, cancel := brokerContext()
 	defer cancel()
-	for _, s := range []side{
-		{"key", &q.key, in.key, codeNoKeySchema, func(r *link.Outgoing) *[]byte { return &r.Key }},
-		{"value", &q.value, in.value, codeNoValueSchema, func(r *link.Outgoing) *[]byte { return &r.Value }},
-	} {
+	sides := []side{
+		{name: "key", schema: &q.key, encode: in.key, missingCode: codeNoKeySchema,
+			of: func(r *link.Outgoing) *[]byte { return &r.Key }},
+		{name: "value", schema: &q.value, encode: in.value, missingCode: codeNoValueSchema,
+			of: func(r *link.Outgoing) *[]byte { return &r.Value }},
+	}
+	for i := range sides {
+		s := &sides[i]
 		if err := s.useSchema(ctx, x.caller, at.topic, in); err != nil {
 			return err
 		}
@@ -65,6 +70,11 @@ func produce(x *exchange) error {
 	}
 	if !x.caller.IsValid() { // a body can take long to arrive
 		return errRevoked
+	}
+	for _, s := range sides {
+		if err := s.register(ctx, x.caller, at.topic, in, q.records); err != nil {
+			return err
+		}
 	}
 	// A write that waits may have relied on the cached metadata of a deleted topic.
 	defer time.AfterFunc(metadataAge, func() { _, _ = x.caller.topics.cached(ctx, at, true) }).Stop()
@@ -80,6 +90,8 @@ type side struct {
 	encode      func([]byte) ([]byte, error)
 	missingCode int
 	of          func(*link.Outgoing) *[]byte
+	// draft is set while the schema is not registered.
+	draft *rest.Encoder
 }
 
 func (s *side) useSchema(ctx context.Context, c *caller, topic string, in *embedding) error {
@@ -98,12 +110,35 @@ func (s *side) useSchema(ctx context.Context, c *caller, topic string, in *embed
 	if err != nil {
 		return problemf(registryCode(err), "%s_schema: %v", s.name, err)
 	}
+	if s.schema.id == 0 {
+		s.draft = encoder
+	}
 	s.encode = encoder.EncodeStrictly
 	if in.schemaType == format.JSON && s.name == "key" {
 		s.encode = func(given []byte) ([]byte, error) {
 			key, _ := javaKey(given) // the JSON is valid
 			return encoder.EncodeStrictly(key)
 		}
+	}
+	return nil
+}
+
+// register registers a new schema, and gives its ID to the records.
+func (s *side) register(ctx context.Context, c *caller, topic string, in *embedding, records []link.Outgoing) error {
+	if s.draft == nil {
+		return nil
+	}
+	registry, err := c.registry()
+	if err != nil {
+		return err
+	}
+	encoder, err := registry.register(ctx, topic+"-"+s.name, in.schemaType, s.schema)
+	if err != nil {
+		return problemf(registryCode(err), "%s_schema: %v", s.name, err)
+	}
+	for i := range records {
+		data := s.of(&records[i])
+		*data = encoder.Reframe(s.draft, *data)
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/callers"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/format/schemas/format"
+	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
 	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/registry/cache"
@@ -29,7 +30,7 @@ const (
 	registrationsMax = 1000
 )
 
-// schemaChoice is how a request names the schema of its keys or values. An ID comes first.
+// schemaChoice is how a request names the schema of its keys or values.
 type schemaChoice struct {
 	id   int64
 	text []byte
@@ -65,26 +66,38 @@ func openSchemas(login *callers.Login) (*schemas, error) {
 		registered: cache.Cache[registration, int64]{Limit: registrationsMax, ErrorAge: rest.ErrorAge}}, nil
 }
 
-// encoder returns the encoder for a choice, and sets the choice's ID.
+// encoder returns the encoder for a choice, and sets the choice's ID. If the subject lacks the
+// choice's text, the ID stays 0 and the encoder is a draft.
 func (s *schemas) encoder(ctx context.Context, subject string, of format.Type, c *schemaChoice) (*rest.Encoder, error) {
 	choice := *c
 	key := registration{time.Now().Unix(), c.id, subject, of, sha256.Sum256(c.text)}
 	id, err := s.registered.Get(ctx, key, func() (int64, error) {
-		if choice.id != 0 {
-			return choice.id, s.confirm(ctx, subject, choice.id)
+		if choice.id == 0 {
+			return s.lookUp(ctx, subject, of, choice.text)
 		}
-		return s.register(ctx, subject, of, choice.text)
+		if err := s.confirm(ctx, subject, choice.id); err != nil {
+			return 0, err
+		}
+		return choice.id, s.compare(ctx, subject, of, choice)
 	})
 	if err != nil {
 		return nil, err
 	}
+	if id == 0 {
+		s.registered.Forget(key) // the request is about to register it
+		return s.draft(ctx, subject, of, c.text)
+	}
 	c.id = id
-	schema, err := s.client.ByID(ctx, wire.SchemaID{ID: int32(c.id)}, subject)
+	return s.encoderByID(ctx, subject, of, id)
+}
+
+func (s *schemas) encoderByID(ctx context.Context, subject string, of format.Type, id int64) (*rest.Encoder, error) {
+	schema, err := s.client.ByID(ctx, wire.SchemaID{ID: int32(id)}, subject)
 	if err != nil {
 		return nil, err
 	}
 	if schema.Type() != of {
-		return nil, fmt.Errorf("schema %d has the type %s, but the Content-Type is for %s", c.id, schema.Type(), of)
+		return nil, fmt.Errorf("schema %d has the type %s, but the Content-Type is for %s", id, schema.Type(), of)
 	}
 	return schema.Encoder("")
 }
@@ -120,18 +133,65 @@ func (s *schemas) confirm(ctx context.Context, subject string, id int64) error {
 	return s.client.Explain(err)
 }
 
-// register first looks the schema up, which needs no right to write.
-func (s *schemas) register(ctx context.Context, subject string, of format.Type, source []byte) (int64, error) {
+// compare returns an error if a choice has an ID, and the text of another schema. A text that cannot
+// be parsed alone may have references, so it contradicts nothing.
+func (s *schemas) compare(ctx context.Context, subject string, of format.Type, c schemaChoice) error {
+	if len(c.text) == 0 {
+		return nil
+	}
+	given, parseErr := parseText(of, c.text)
+	named, err := s.client.ByID(ctx, wire.SchemaID{ID: int32(c.id)}, subject)
+	if err != nil || parseErr != nil || given.LookupKey() == named.LookupKey() {
+		return err
+	}
+	if id, err := s.lookUp(ctx, subject, of, c.text); err != nil || id == c.id {
+		return err
+	}
+	return fmt.Errorf("it is not schema %d, which the request also names: send only one of them", c.id)
+}
+
+func parseText(of format.Type, source []byte) (format.Schema, error) {
+	return parse.Schema(format.Source{Type: of, Text: string(source), Stored: true}) // the registry is the judge
+}
+
+func proposalOf(of format.Type, source []byte) object {
+	return object{"schemaType": of, "schema": string(source)}
+}
+
+// lookUp returns the ID of a subject's schema, or 0. It needs no right to write.
+func (s *schemas) lookUp(ctx context.Context, subject string, of format.Type, source []byte) (int64, error) {
 	if len(source) > format.TextBytesMax {
 		return 0, fmt.Errorf("it has more than %s", text.Bytes(format.TextBytesMax))
 	}
 	var stored struct{ ID int64 }
-	path, proposal := "/subjects/"+url.PathEscape(subject), object{"schemaType": of, "schema": string(source)}
-	err := s.client.API.Do(ctx, http.MethodPost, path, proposal, &stored)
+	err := s.client.API.Do(ctx, http.MethodPost, "/subjects/"+url.PathEscape(subject), proposalOf(of, source), &stored)
 	if rest.Code(err) != 0 {
-		err = s.client.API.Do(ctx, http.MethodPost, path+"/versions", proposal, &stored)
+		return 0, nil
 	}
 	return stored.ID, s.client.Explain(err)
+}
+
+func (s *schemas) draft(ctx context.Context, subject string, of format.Type, source []byte) (*rest.Encoder, error) {
+	parsed, err := parseText(of, source)
+	if err == nil {
+		err = s.client.ForeseeConflict(ctx, subject, proposalOf(of, source))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return rest.Draft(parsed, "")
+}
+
+// register registers the text of a choice, sets its ID, and returns its encoder.
+func (s *schemas) register(ctx context.Context, subject string, of format.Type, c *schemaChoice) (
+	*rest.Encoder, error) {
+	var stored struct{ ID int64 }
+	path := "/subjects/" + url.PathEscape(subject) + "/versions"
+	if err := s.client.API.Do(ctx, http.MethodPost, path, proposalOf(of, c.text), &stored); err != nil {
+		return nil, s.client.Explain(err)
+	}
+	c.id = stored.ID
+	return s.encoderByID(ctx, subject, of, c.id)
 }
 
 // show appends a key or a value that names its schema, as JSON.

@@ -284,6 +284,24 @@ func TestSchemas(t *testing.T) {
 	s.in("avro").post("avro", `{"value_schema":"\"int\"","records":[{}]}`).want(503, "registry")
 }
 
+func TestARefusedRequestRegistersNoSchema(t *testing.T) {
+	t.Parallel()
+	brokers, registry := broker.ServeKafkaAndRegistry(t, nil)
+	s := startProxy(t, brokers, "--registry", registry).in("avro")
+	post := func(fields, record string) reply {
+		return s.post("t", fmt.Sprintf(`{%s,"records":[%s]}`, fields, record))
+	}
+	const ints, texts = `_schema":"\"int\""`, `_schema":"\"string\""`
+	post(`"key`+ints+`,"value`+ints, `{"key":1,"value":"a"}`).want(422, "42203")
+	post(`"value`+ints, `{"value":1,"partition":99}`).want(404)
+	post(`"value`+texts, `{"value":"a"}`).want(200, `"value_schema_id":1`)
+	post(`"key`+ints+`,"value`+ints, `{"key":1,"value":1}`).want(422, "42205", "incompatible")
+	post(`"key`+texts+`,"value`+texts, `{"key":"k","value":"a"}`).want(200, `"key_schema_id":1`)
+
+	post(`"value_schema_id":1,"value`+ints, `{"value":"a"}`).want(422, "42205", "is not schema 1")
+	post(`"value_schema_id":1,"value_schema":"{\"type\": \"string\"}"`, `{"value":"a"}`).want(200)
+}
+
 func TestAStopFinishesRequests(t *testing.T) {
 	b, s := start(t)
 	const body = `{"records":[{"value":1}]}`
