@@ -133,8 +133,8 @@ func (s *schemas) confirm(ctx context.Context, subject string, id int64) error {
 	return s.client.Explain(err)
 }
 
-// compare returns an error if a choice has an ID, and the text of another schema. A text that cannot
-// be parsed alone may have references, so it contradicts nothing.
+// compare returns an error if a choice has an ID, and the text of another schema. A text that
+// cannot be parsed alone may have references, so it contradicts nothing.
 func (s *schemas) compare(ctx context.Context, subject string, of format.Type, c schemaChoice) error {
 	if len(c.text) == 0 {
 		return nil
@@ -150,8 +150,9 @@ func (s *schemas) compare(ctx context.Context, subject string, of format.Type, c
 	return fmt.Errorf("it is not schema %d, which the request also names: send only one of them", c.id)
 }
 
+// parseText is as lenient as for a stored schema, since the registry is the judge.
 func parseText(of format.Type, source []byte) (format.Schema, error) {
-	return parse.Schema(format.Source{Type: of, Text: string(source), Stored: true}) // the registry is the judge
+	return parse.Schema(format.Source{Type: of, Text: string(source), Stored: true})
 }
 
 func proposalOf(of format.Type, source []byte) object {

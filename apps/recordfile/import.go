@@ -50,7 +50,7 @@ type entry struct {
 type Import struct {
 	Parser Parser
 	Target Target
-	// Partitioner is empty to use the one that the file shows. Run sets it before the first record.
+	// Partitioner is empty to follow the target or the file. Run sets it before the first record.
 	Partitioner string
 	// KeepPartitions is set if each record goes to the partition that it names, and IsToOnePartition
 	// if the caller chooses one for all.
@@ -61,6 +61,7 @@ type Import struct {
 
 	routing  *routing
 	order    keyOrder
+	offsets  offsetOrder
 	isChosen bool
 	hasMoved bool
 }
@@ -86,16 +87,18 @@ func (im *Import) Run(ctx context.Context, in io.Reader, files []string, send fu
 	sample, next := takeSample(next)
 	im.routing = newRouting(im.Target)
 	im.routing.choose(recordsOf(sample))
-	im.isChosen = im.Partitioner != "" || im.KeepPartitions || im.IsToOnePartition
-	if !im.isChosen && im.routing.partitioner != usualPartitioner {
+	im.isChosen = im.isChosenByFlags()
+	if from, err := im.checkSample(sample); err != nil {
+		return from, err
+	}
+	switch {
+	case im.isChosen:
+	case im.routing.followsTarget:
+		im.Note("keys are placed with " + im.routing.partitioner + ", as in " + im.Target.Name)
+	case im.routing.partitioner != usualPartitioner:
 		im.Note("keys are placed with " + im.routing.partitioner + ", as in the file")
 	}
 	im.Partitioner = cmp.Or(im.Partitioner, im.routing.partitioner)
-	for _, e := range sample { // a layout that does not fit stops the import before its first record
-		if e.err == nil && im.mustNotMove(e.record) {
-			return e.from, errors.New(im.routing.explainMove(e.record))
-		}
-	}
 	for {
 		var e entry
 		if len(sample) > 0 {
@@ -115,20 +118,50 @@ func (im *Import) Run(ctx context.Context, in io.Reader, files []string, send fu
 	}
 }
 
+func (im *Import) isChosenByFlags() bool {
+	return im.Partitioner != "" || im.KeepPartitions || im.IsToOnePartition
+}
+
+func (im *Import) checksOrder() bool { return !im.AnyOrder && !im.OrderByTime }
+
+// checkSample stops an import before its first record if the file's order or layout does not fit.
+func (im *Import) checkSample(sample []entry) (Origin, error) {
+	// The unread part of a reversed file can have an older record of any key.
+	order := offsetOrder{isByPartition: sample[len(sample)-1].err == nil}
+	for _, e := range sample {
+		if e.err != nil {
+			break
+		}
+		if err := order.observe(e.record); err != nil && im.checksOrder() {
+			return e.from, err
+		}
+		if err := im.checkPlacement(e.record); err != nil {
+			return e.from, err
+		}
+	}
+	return Origin{}, nil
+}
+
 // place checks a record, and replaces the file's topic and partition with those to write to.
 func (im *Import) place(r *kgo.Record) error {
 	im.routing.observe(r)
-	if !im.KeepPartitions && !im.AnyOrder && !im.OrderByTime {
-		if err := im.order.observe(r, len(im.routing.fitting) > 0); err != nil {
+	if im.checksOrder() {
+		err := im.offsets.observe(r)
+		if err == nil && !im.KeepPartitions {
+			err = im.order.observe(r, len(im.routing.fitting) > 0)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	if im.mustNotMove(r) {
-		return errors.New(im.routing.explainMove(r))
+	if err := im.checkPlacement(r); err != nil {
+		return err
 	}
-	if !im.isChosen && !im.hasMoved && im.routing.moves(r) {
-		im.hasMoved = true
-		im.Note(im.routing.explainMove(r))
+	if !im.isChosen && !im.hasMoved && !im.routing.followsTarget {
+		if doubt := im.routing.doubt(r); doubt != "" {
+			im.hasMoved = true
+			im.Note(doubt)
+		}
 	}
 	if im.KeepPartitions || (!im.isChosen && im.routing.keeps(r)) {
 		partitioner.Choose(r, r.Partition)
@@ -138,9 +171,15 @@ func (im *Import) place(r *kgo.Record) error {
 	return nil
 }
 
-// mustNotMove reports whether a key would get a second partition in its own compacted topic.
-func (im *Import) mustNotMove(r *kgo.Record) bool {
-	return !im.isChosen && im.Target.IsCompacted && r.Topic == im.Target.Name && im.routing.moves(r)
+// checkPlacement refuses a key that could get a second partition in a compacted topic.
+func (im *Import) checkPlacement(r *kgo.Record) error {
+	if im.isChosen || !im.Target.IsCompacted || (r.Topic != im.Target.Name && !im.routing.isGuess) {
+		return nil
+	}
+	if doubt := im.routing.doubt(r); doubt != "" {
+		return errors.New(doubt)
+	}
+	return nil
 }
 
 // takeSample returns the first entries, and a function for the others. It leaves a read running if

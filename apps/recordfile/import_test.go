@@ -105,7 +105,7 @@ func TestImportPlacesKeysLikeTheirProducers(t *testing.T) {
 		"unknown and unsafe": {export("t", custom, 6, 40), "refused after 0"},
 	} {
 		got, sent := "", 0
-		im := Import{Target: Target{"t", 6, true}, Note: func(note string) { got += note }}
+		im := Import{Target: Target{Name: "t", Partitions: 6, IsCompacted: true}, Note: func(note string) { got += note }}
 		_, err := im.Run(t.Context(), strings.NewReader(c.file), nil, func(*kgo.Record, Origin) bool {
 			sent++
 			return true
@@ -152,4 +152,64 @@ func TestImportFromAPipeWaitsForNoFullSample(t *testing.T) {
 		}
 		out.Close()
 	})
+}
+
+// outcome returns the notes and the partitioner of an import, or its error.
+func outcome(t *testing.T, im Import, file string) (got string) {
+	sent := 0
+	im.Note = func(note string) { got += note + "; " }
+	_, err := im.Run(t.Context(), strings.NewReader(file), nil, func(*kgo.Record, Origin) bool {
+		sent++
+		return true
+	})
+	if err != nil {
+		return fmt.Sprintf("refused after %d: %v", sent, err)
+	}
+	return got + "written with " + im.Partitioner
+}
+
+func TestImportFollowsTheKeysOfItsTarget(t *testing.T) {
+	custom := func(key []byte, partitions int32) int32 { return int32(key[len(key)-1]) % partitions }
+	const tombstone = `{"key":"customer-1","value":null}`
+	for name, c := range map[string]struct {
+		place       func([]byte, int32) int32
+		isCompacted bool
+		file, want  string
+	}{
+		"no partitions":     {partitioner.CRC32, true, tombstone, "as in t; written with crc32"},
+		"other partitioner": {partitioner.Murmur2, true, export("other", partitioner.CRC32, 6, 40), "with murmur2"},
+		"unknown":           {custom, true, tombstone, "refused after 0: the keys in t follow no single"},
+		"not compacted":     {custom, false, tombstone, "uses the file's numbers; written with murmur2"},
+		"repair":            {custom, true, export("t", partitioner.CRC32, 6, 20), "written with crc32"},
+	} {
+		keys, err := readAll(t, export("t", c.place, 6, 40))
+		if got := outcome(t, Import{Target: Target{"t", 6, c.isCompacted, keys}}, c.file); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q: %v", name, got, c.want, err)
+		}
+	}
+}
+
+func TestImportRefusesFallingOffsets(t *testing.T) {
+	newestFirst := func(count, keys int) (file string) {
+		for offset := count; offset > 0; offset-- {
+			file += fmt.Sprintf(`{"partition":0,"offset":%d,"timestamp":%[1]d,"key":"%d","value":1}`, offset, offset%keys)
+		}
+		return file
+	}
+	const refusal = "refused after 0: offset"
+	for name, c := range map[string]struct {
+		im         Import
+		file, want string
+	}{
+		"one key":           {Import{}, newestFirst(3, 1), refusal},
+		"kept partitions":   {Import{KeepPartitions: true}, newestFirst(3, 1), refusal},
+		"beyond the sample": {Import{}, newestFirst(1200, 1100), refusal},
+		"different keys":    {Import{}, newestFirst(3, 3), "written"},
+		"sorted":            {Import{OrderByTime: true}, newestFirst(3, 1), "written"},
+		"accepted":          {Import{AnyOrder: true}, newestFirst(3, 1), "written"},
+	} {
+		if got := outcome(t, c.im, c.file); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
 }

@@ -51,3 +51,39 @@ func (o *keyOrder) observe(r *kgo.Record, isUnsplit bool) error {
 	}
 	return nil
 }
+
+// offsetOrder finds a key whose offsets fall, as in an export that has the newest records first. It
+// remembers up to orderKeysMax keys. The zero value is ready for use.
+type offsetOrder struct {
+	// isByPartition is set to take all keys of a partition for one.
+	isByPartition bool
+	last          map[uint64]int64
+}
+
+func (o *offsetOrder) observe(r *kgo.Record) error {
+	if r.Key == nil || r.Offset < 0 {
+		return nil
+	}
+	if o.last == nil {
+		o.last = map[uint64]int64{}
+	}
+	id := struct {
+		topic     string
+		partition int32
+		key       uint64
+	}{topic: r.Topic, partition: r.Partition}
+	if !o.isByPartition {
+		id.key = maphash.Bytes(keySeed, r.Key)
+	}
+	hash := maphash.Comparable(keySeed, id)
+	last, isKnown := o.last[hash]
+	if r.Offset < last {
+		return fmt.Errorf("offset %d comes after offset %d, so an older record of the key %.60q could follow a "+
+			"newer one: --order-by-time sorts the records, and --any-order accepts the file's order",
+			r.Offset, last, r.Key)
+	}
+	if isKnown || len(o.last) < orderKeysMax {
+		o.last[hash] = r.Offset
+	}
+	return nil
+}

@@ -2,12 +2,17 @@ package recordfile
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/logscan"
 	"github.com/troupe-broker/troupe/internal/client/partitioner"
 )
 
@@ -26,6 +31,27 @@ type Target struct {
 	// Partitions is 0 if the topic does not exist yet.
 	Partitions  int32
 	IsCompacted bool
+	// Keys has some of its newest records with keys.
+	Keys []*kgo.Record
+}
+
+// sampleTimeout limits the wait for a target's keys.
+const sampleTimeout = 30 * time.Second
+
+// ReadTarget sets the Keys of the target, unless the flags choose the partitions.
+func (im *Import) ReadTarget(ctx context.Context, kafka *kgo.Client) (err error) {
+	if im.isChosenByFlags() || im.Target.Partitions <= 1 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
+	defer cancel()
+	im.Target.Keys, err = logscan.NewestKeys(ctx, kafka, im.Target.Name)
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		im.Note("without READ on " + im.Target.Name + " it is unknown where its keys are: --partitioner places them")
+	} else if err != nil {
+		return fmt.Errorf("the keys of %s cannot be read, so choose a --partitioner: %w", im.Target.Name, err)
+	}
+	return nil
 }
 
 // layout is a way in which the source's producers may have placed keys.
@@ -34,8 +60,9 @@ type layout struct {
 	partitions  int32
 }
 
-// routing places keys as the source's producers do, like a copy. A file does not show how many
-// partitions its source has, so each number is tried with each partitioner.
+// routing places keys as the target's producers do, or else those of the source, like a copy. A
+// file does not show how many partitions its source has, so each number is tried with each
+// partitioner.
 //
 // A few keys fit some layout by chance. They count only if the file names no other topic than the
 // target. It is most likely a repair then, and a key that moved would have two values for ever.
@@ -47,6 +74,9 @@ type routing struct {
 	// partitioner is set by choose. keepsLayout is set if the source seems to have the target's size.
 	partitioner string
 	keepsLayout bool
+	// followsTarget is set if the target's keys have overruled the file, and isGuess if they follow no
+	// known partitioner, and the file is no export of the target either.
+	followsTarget, isGuess bool
 }
 
 func newRouting(target Target) *routing {
@@ -91,6 +121,26 @@ func (r *routing) choose(sample []*kgo.Record) {
 	} else if i := slices.IndexFunc(r.fitting, isProven); i >= 0 {
 		r.partitioner = r.fitting[i].partitioner
 	}
+	switch ofTarget := partitioner.Fitting(r.target.Keys, r.target.Partitions); {
+	case len(ofTarget) == 0:
+		r.isGuess = !isOwn || !r.keepsLayout
+	case !slices.Contains(ofTarget, r.partitioner):
+		r.partitioner = ofTarget[0]
+		r.followsTarget = true
+	}
+}
+
+// doubt returns why a record's key may not go where its other records are; empty if it does.
+func (r *routing) doubt(record *kgo.Record) string {
+	switch {
+	case r.moves(record):
+		return r.explainMove(record)
+	case r.isGuess && record.Key != nil:
+		return fmt.Sprintf("the keys in %s follow no single known partitioner, so a key may get a second partition: "+
+			"--partitioner places keys with %s, and --keep-partitions uses the file's numbers",
+			r.target.Name, partitioner.Names)
+	}
+	return ""
 }
 
 // keeps reports whether a record goes to the partition that it names, and not to that of its key.
@@ -112,7 +162,11 @@ func (r *routing) moves(record *kgo.Record) bool {
 }
 
 func (r *routing) explainMove(record *kgo.Record) string {
-	return fmt.Sprintf("the file's partitions show no single partitioner, so the key %.60q would leave partition %d: "+
+	cause := "the file's partitions show no single partitioner"
+	if r.followsTarget {
+		cause = "the keys in " + r.target.Name + " follow " + r.partitioner
+	}
+	return fmt.Sprintf("%s, so the key %.60q would leave partition %d: "+
 		"--keep-partitions keeps it there, and --partitioner places keys with %s",
-		record.Key, record.Partition, partitioner.Names)
+		cause, record.Key, record.Partition, partitioner.Names)
 }

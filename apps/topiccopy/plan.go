@@ -3,13 +3,16 @@ package topiccopy
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/logscan"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
+	"github.com/troupe-broker/troupe/internal/client/partitioner"
 	"github.com/troupe-broker/troupe/internal/client/position"
 )
 
@@ -38,6 +41,9 @@ func makePlan(ctx context.Context, o *Options, source, target *topic, sample []*
 	} else if !o.Append {
 		err = requireEmpty(ctx, target)
 	}
+	if err == nil && p.state.Records == 0 && o.Partitioner == "" && target.partitions > 1 {
+		err = followTarget(ctx, o, &p.state.Routing, target, sample)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -47,6 +53,28 @@ func makePlan(ctx context.Context, o *Options, source, target *topic, sample []*
 	}
 	return p, err
 }
+
+// followTarget makes a copy put keys where the target's records have them.
+func followTarget(ctx context.Context, o *Options, r *routing, target *topic, sample []*kgo.Record) error {
+	keys, err := logscan.NewestKeys(ctx, target.kafka, target.name)
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		o.warnf("without READ on %s it is unknown where its keys are: --partitioner places them", target.name)
+	} else if err != nil {
+		return fmt.Errorf("the keys of %s cannot be read, so choose a --partitioner: %w", target.name, err)
+	}
+	before := *r
+	switch isKnown := r.follow(keys, sample); {
+	case !isKnown && target.hasPolicy("compact"):
+		return fmt.Errorf(unknownKeys+": choose --partitioner with %s", target.name, partitioner.Names)
+	case !isKnown:
+		o.warnf(unknownKeys, target.name)
+	case r.Partitioner != before.Partitioner:
+		o.warnf("keys are placed with %s, as in %s", r.Partitioner, target.name)
+	}
+	return nil
+}
+
+const unknownKeys = "the keys in %s follow no single known partitioner, so a key may get a second partition"
 
 func requireEmpty(ctx context.Context, target *topic) error {
 	b, err := target.bounds(ctx)

@@ -47,6 +47,22 @@ func newRouting(o *Options, source, target *topic, sample []*kgo.Record) routing
 	return r
 }
 
+// follow adopts the partitioner of the target's keys. It returns false if they show none, unless
+// the source may have the same unknown one, and records keep their partitions.
+func (r *routing) follow(targetKeys, sample []*kgo.Record) (isKnown bool) {
+	ofTarget, ofSource := partitioner.Fitting(targetKeys, r.Targets), partitioner.Fitting(sample, r.Sources)
+	isShared := slices.ContainsFunc(ofSource, func(name string) bool { return slices.Contains(ofTarget, name) })
+	switch {
+	case len(targetKeys) == 0, !r.ByKey && isShared, slices.Contains(ofTarget, r.Partitioner):
+		return true
+	case len(ofTarget) == 0:
+		return !r.ByKey && len(ofSource) == 0
+	}
+	r.ByKey = true
+	r.Partitioner = ofTarget[0]
+	return true
+}
+
 func (r *routing) isValid() bool {
 	isUnknown := func(name string) bool { return partitioner.ByName[name] == nil }
 	return r.Sources > 0 && (r.Partitioner == "" || !isUnknown(r.Partitioner)) &&

@@ -77,8 +77,8 @@ or kafbat export them. They keep their keys, headers, timestamps and schemas. Se
 	f.BoolVar(&p.whole, "whole", false, "each file is one record, rather than each line")
 	f.BoolVar(&p.json, "json", false, "read records as 'troupe consume --json' or 'kcat -J' print them")
 	f.BoolVar(&p.importer.KeepPartitions, "keep-partitions", false, "with --json, write each record to the partition that it names")
-	f.BoolVar(&p.importer.AnyOrder, "any-order", false, "with --json, accept a key whose records come from several partitions")
-	f.BoolVar(&p.importer.OrderByTime, "order-by-time", false, "with --json, merge the partitions in the input by timestamp")
+	f.BoolVar(&p.importer.AnyOrder, "any-order", false, "with --json, keep the file's order even if it may put a key's older record last")
+	f.BoolVar(&p.importer.OrderByTime, "order-by-time", false, "with --json, sort each partition by offset, and merge them by timestamp")
 	f.BoolVar(&p.raw, "raw", false, "with --json, accept undecoded schema IDs from another cluster")
 	f.StringVar(&p.importer.Partitioner, "partitioner", "", "place keys with "+partitioner.Names)
 	f.IntVar(&p.skip, "skip", 0, "leave out the first `N` records, to continue after an error")
@@ -102,6 +102,9 @@ func (p *produceFlags) run(c *cobra.Command, name string, files []string) error 
 			return usagef("--record-key and --key-separator both choose the key: choose one")
 		}
 		p.key = []byte(key.Value.String())
+	}
+	if c.Flags().Changed("key-separator") && p.separator == "" && p.key == nil && !p.json {
+		printEscaped(c.ErrOrStderr(), "troupe: warning: --key-separator is empty, so the records have no keys\n")
 	}
 	p.separator = recordfile.Unescape(p.separator)
 	if strings.Contains(p.separator, "\n") {
@@ -183,6 +186,8 @@ type topicLimits struct {
 
 	retentionMillis int64 // retention.ms
 	keepsOld        bool  // cleanup.policy lacks delete
+
+	settings map[string]string
 }
 
 // storedBytes returns the size of the largest batch that the topic takes, after compression.
@@ -203,7 +208,9 @@ func (p *produceFlags) topicLimits(ctx context.Context, topic string) (l topicLi
 		if errors.Is(config.Err, kerr.UnknownTopicOrPartition) {
 			return refuseMisspeltTopic(ctx, a, topic)
 		}
+		l.settings = map[string]string{}
 		for _, c := range config.Configs {
+			l.settings[c.Key] = c.MaybeValue()
 			switch c.Key {
 			case "max.message.bytes":
 				if n, err := strconv.ParseInt(c.MaybeValue(), 10, 32); err == nil {

@@ -54,6 +54,9 @@ func (s *recordSender) importJSON(ctx context.Context, in io.Reader, files []str
 		Partitions: int32(len(cluster.Topics[s.topic].Partitions))}
 	im.IsToOnePartition = p.partition >= 0
 	im.Note = func(note string) { printEscaped(p.wait.out, "troupe: note: %s\n", note) }
+	if err := im.ReadTarget(ctx, s.client); err != nil {
+		return err
+	}
 	hasWarned := false
 	from, err := im.Run(ctx, in, files, func(r *kgo.Record, from recordfile.Origin) bool {
 		if millis := r.Timestamp.UnixMilli(); !hasWarned && s.limits.expires(millis) {

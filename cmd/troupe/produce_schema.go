@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -25,6 +26,8 @@ type recordEncoder struct {
 type partEncoder struct {
 	schema, message string
 	encoder         *rest.Encoder // nil: the bytes are written as they are
+	// registered is set if encoder is a draft. Its first call registers the schema's file.
+	registered func() (*rest.Encoder, error)
 }
 
 func (e *recordEncoder) flags(c *cobra.Command, cluster *clusterAddress) {
@@ -40,7 +43,7 @@ func (e *recordEncoder) flags(c *cobra.Command, cluster *clusterAddress) {
 // isOn reports whether the input is JSON.
 func (e *recordEncoder) isOn() bool { return e.key.schema != "" || e.value.schema != "" }
 
-// prepare fetches or registers the schemas.
+// prepare fetches or reads the schemas.
 func (e *recordEncoder) prepare(c *cobra.Command, topic string, hasKeys, hasSchemaIDs bool) error {
 	switch {
 	case e.value.schema == "" && c.Flags().Changed("schema"), e.key.schema == "" && c.Flags().Changed("key-schema"):
@@ -69,7 +72,7 @@ func (p *partEncoder) prepare(c *cobra.Command, registry *registryFlags, subject
 	case p.schema == "":
 		return nil
 	case isFile(p.schema):
-		schema, err = p.register(c, registry, registry.qualify(subject))
+		return p.draft(c, registry, registry.qualify(subject))
 	default:
 		var version subjectVersion
 		version, err = registry.parseSubjectVersion(p.schema)
@@ -83,33 +86,63 @@ func (p *partEncoder) prepare(c *cobra.Command, registry *registryFlags, subject
 	return err
 }
 
-// register registers the file, as serializers do. It first checks that records could be encoded.
-func (p *partEncoder) register(c *cobra.Command, registry *registryFlags, subject string) (*rest.Schema, error) {
+// draft reads the file. Like a serializer, it leaves the registration to the first record.
+func (p *partEncoder) draft(c *cobra.Command, registry *registryFlags, subject string) error {
 	client, err := registry.open()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	input := schemaInput{registry: registry}
 	file, err := input.read(nil, p.schema)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	parsed, err := input.parse(c.Context(), subject, file)
-	if err == nil && p.message != "" {
-		_, err = parsed.FindMessage(p.message)
+	if err == nil {
+		p.encoder, err = rest.Draft(parsed, p.message)
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	proposal, err := input.entity(c.Context(), subject, file)
 	if err != nil {
+		return err
+	}
+	p.registered = sync.OnceValues(func() (*rest.Encoder, error) {
+		var stored schemaEntity
+		if err := registry.request(c.Context(), http.MethodPost, versionsPath(subject), proposal, &stored); err != nil {
+			return nil, withRegistryRemedy(fmt.Errorf("%v is not registered as %s: %w", file, subject, err))
+		}
+		schema, err := client.ByID(c.Context(), wire.SchemaID{ID: stored.ID}, subject)
+		if err != nil {
+			return nil, err
+		}
+		return schema.Encoder(p.message)
+	})
+	if err := client.ForeseeConflict(c.Context(), subject, proposal); err != nil {
+		return fmt.Errorf("%v is not registered as %s: %w", file, subject, err)
+	}
+	return nil
+}
+
+// register gives an encoded record the IDs of the schemas' files.
+func (e *recordEncoder) register(r *kgo.Record) (err error) {
+	r.Key, err = e.key.register(r.Key)
+	if err == nil {
+		r.Value, err = e.value.register(r.Value)
+	}
+	return err
+}
+
+func (p *partEncoder) register(data []byte) ([]byte, error) {
+	if p.registered == nil {
+		return data, nil
+	}
+	final, err := p.registered()
+	if err != nil {
 		return nil, err
 	}
-	var stored schemaEntity
-	if err := registry.request(c.Context(), http.MethodPost, versionsPath(subject), proposal, &stored); err != nil {
-		return nil, fmt.Errorf("%v is not registered as %s: %w", file, subject, err)
-	}
-	return client.ByID(c.Context(), wire.SchemaID{ID: stored.ID}, subject)
+	return final.Reframe(p.encoder, data), nil
 }
 
 // cutKey splits a line at the separator. A key in JSON may contain the separator.

@@ -182,7 +182,13 @@ func TestInvalidRecordNamesItsLine(t *testing.T) {
 		ErrorRecords: []kmsg.ProduceResponseTopicPartitionErrorRecord{{RelativeOffset: 1, ErrorMessage: new("it is odd")}},
 	}}}}})
 	for i, partition := range []int32{1, 0, 1, 1} {
-		s.recordDone(recordfile.Origin{Line: i + 1}, &kgo.Record{Partition: partition}, kerr.InvalidRecord)
+		s.recordDone(failedRecord{recordfile.Origin{Line: i + 1}, i, partition, kerr.InvalidRecord},
+			&kgo.Record{Partition: partition})
+	}
+	s.sent = 7
+	const counts = "Records sent: 3. Any further input was not read. 3 of them come after"
+	if err := s.result(nil); !strings.Contains(err.Error(), counts) {
+		t.Error(err)
 	}
 	if err := s.result(errors.New("ignored")); !strings.Contains(err.Error(), "refused line 3 of the standard input: it is odd") {
 		t.Error(err)

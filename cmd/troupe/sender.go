@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 	"unicode"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -35,6 +36,7 @@ type recordSender struct {
 	topic      string
 	template   kgo.Record
 	limits     topicLimits
+	screen     *recordfile.Screen
 	refusals   refusal.Log
 	sent       int
 	// keyless counts the lines that lack the separator.
@@ -52,6 +54,7 @@ type recordSender struct {
 // failedRecord is a record that was not written.
 type failedRecord struct {
 	from      recordfile.Origin
+	before    int // the number of records before it in the input
 	partition int32
 	err       error
 }
@@ -69,6 +72,8 @@ func (s *recordSender) run(ctx context.Context, options []kgo.Opt, in io.Reader,
 	if err != nil {
 		return err
 	}
+	s.screen = recordfile.NewScreen(s.limits.settings)
+	s.screen.IsImport = s.produce.json
 	if s.produce.acks != "0" {
 		probe, err := s.produce.newClient(kgo.DisableClientMetrics()) // it connects to nobody
 		if err != nil {
@@ -97,6 +102,9 @@ func (s *recordSender) run(ctx context.Context, options []kgo.Opt, in io.Reader,
 	}
 	defer s.client.Close()
 	err = s.all(ctx, in, files)
+	if err == nil && s.sent <= s.produce.skip {
+		err = s.produce.encoder.register(&kgo.Record{}) // no record has contradicted the schemas
+	}
 	err = errors.Join(err, s.client.Flush(ctx))
 	s.explainPolicy(ctx)
 	return err
@@ -141,8 +149,15 @@ func (s *recordSender) result(err error) error {
 	case s.first != nil && s.produce.dryRun:
 		return fmt.Errorf("%s: %v would not be written: %w", s.topic, s.first.from, s.first.err)
 	case s.first != nil:
-		return fmt.Errorf("%s: %d records were not written, the first from %v: %w\nRecords sent: %d. Any further input was not read",
-			s.topic, s.failed, s.first.from, s.explainInvalid(), s.sent)
+		advice := fmt.Sprintf("Records sent: %d. Any further input was not read.", s.sent-s.failed)
+		if s.first.before > 0 {
+			advice += fmt.Sprintf(" --skip %d continues there.", s.first.before)
+		}
+		if later := s.sent - s.failed - s.first.before; later > 0 {
+			advice += fmt.Sprintf(" %d of them come after that record, and a second run writes them again.", later)
+		}
+		return withAdvice(fmt.Errorf("%s: %d records were not written, the first from %v: %w",
+			s.topic, s.failed, s.first.from, s.explainInvalid()), advice)
 	case err != nil && s.waiting > 0:
 		return fmt.Errorf("%s: %w; %d records are not acknowledged", s.topic, err, s.waiting)
 	}
@@ -157,7 +172,7 @@ func (s *recordSender) all(ctx context.Context, in io.Reader, files []string) er
 		return s.input(ctx, in, "")
 	}
 	for _, path := range files {
-		if err := s.file(ctx, path); err != nil {
+		if err := s.file(ctx, path); err != nil || s.refused() {
 			return err
 		}
 	}
@@ -269,60 +284,73 @@ func (s *recordSender) send(ctx context.Context, r *kgo.Record, from recordfile.
 	s.waiting++
 	s.mu.Unlock()
 	s.produce.wait.begin()
+	before := s.sent - 1
 	done := func(r *kgo.Record, err error) {
 		// After the command has given up it is unknown whether the record was written.
 		if ctx.Err() == nil {
-			s.recordDone(from, r, err)
+			s.recordDone(failedRecord{from, before, r.Partition, err}, r)
 		}
 	}
+	isLarge := squeeze.SizeOf(r) > s.batchBytes
+	err := s.foresee(r, isLarge)
+	if err == nil {
+		err = s.produce.encoder.register(r)
+	}
 	switch {
-	case s.limits.keyRequired && r.Key == nil:
-		done(r, errNoKey)
-	case squeeze.SizeOf(r) > s.batchBytes:
-		done(r, s.sendLarge(ctx, r))
-	case s.produce.dryRun:
-		done(r, nil)
+	case err != nil, s.produce.dryRun:
+		done(r, err)
+	case isLarge, s.screen.IsRisky(r, time.Now()):
+		done(r, s.sendAlone(ctx, r, isLarge))
 	default:
 		s.client.Produce(ctx, r, done)
 	}
 }
 
-// sendLarge writes a record whose size only the broker can judge. It waits for the records before
-// it, and for its own result, so that no later record of its key is written after a refusal.
-func (s *recordSender) sendLarge(ctx context.Context, r *kgo.Record) error {
-	// Without an acknowledgement a refusal would go unnoticed.
-	if s.produce.dryRun || s.produce.acks == "0" {
-		if !s.compressor().MayFit(r, int(s.limits.storedBytes())) {
-			return kerr.MessageTooLarge
-		} else if s.produce.dryRun {
-			return nil
-		}
+// foresee returns a certain refusal, or a likely one if no response of a broker would report it.
+func (s *recordSender) foresee(r *kgo.Record, isLarge bool) error {
+	switch {
+	case s.limits.keyRequired && r.Key == nil:
+		return errNoKey
+	case !s.produce.dryRun && s.produce.acks != "0":
+		return nil
+	case isLarge && !s.compressor().MayFit(r, int(s.limits.storedBytes())):
+		return kerr.MessageTooLarge
 	}
-	large, err := s.large()
+	return s.screen.Foresee(r, time.Now())
+}
+
+// sendAlone writes a record that the broker may refuse. It waits for the records before it, and for
+// its own result, so that exactly the earlier records are written after a refusal.
+func (s *recordSender) sendAlone(ctx context.Context, r *kgo.Record, isLarge bool) (err error) {
+	client := s.client
+	if isLarge {
+		client, err = s.large()
+	}
 	if err := cmp.Or(err, s.client.Flush(ctx)); err != nil {
 		return err
 	}
 	if s.refused() {
 		return errors.New("an earlier record was refused")
 	}
-	return large.ProduceSync(ctx, r).FirstErr()
+	return client.ProduceSync(ctx, r).FirstErr()
 }
 
-// recordDone counts the result of a record.
-func (s *recordSender) recordDone(from recordfile.Origin, r *kgo.Record, err error) {
+// recordDone counts the result of a record, whose error is nil if it is written.
+func (s *recordSender) recordDone(result failedRecord, r *kgo.Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waiting--
 	s.produce.wait.arrived(s.waiting > 0)
-	if err == nil {
+	if result.err == nil {
 		return
 	}
 	s.failed++
-	if s.first == nil {
-		s.first = &failedRecord{from, r.Partition, s.explain(r, err)}
+	if s.first == nil || result.before < s.first.before {
+		s.first = &failedRecord{result.from, result.before, result.partition, s.explain(r, result.err)}
+		s.invalid = nil
 	}
-	if r.Partition == s.first.partition && errors.Is(err, kerr.InvalidRecord) {
-		s.invalid = append(s.invalid, from)
+	if r.Partition == s.first.partition && errors.Is(result.err, kerr.InvalidRecord) {
+		s.invalid = append(s.invalid, result.from)
 	}
 }
 

@@ -6,10 +6,14 @@ import (
 	"bytes"
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/partitioner"
 )
 
 func (c cluster) runWithoutWarning(line string) {
@@ -106,4 +110,70 @@ func TestConsumeFindsRecords(t *testing.T) {
 	}
 	c.refused("consume a --filter valeu", "undeclared reference")
 	c.refused("consume a --group g --record-key anna", "would lose the other records")
+}
+
+func TestARefusedImportHasWrittenExactlyTheEarlierRecords(t *testing.T) {
+	c := startWithSchemas(t)
+	c.register("ids-value", "s.avsc", orderSchema)
+	c.register("plain-value", "s.json", `{"$schema":"http://json-schema.org/draft-07/schema#","type":"number"}`)
+	const fitting = `"value":"\u0000\u0000\u0000\u0000\u0001\u0000"`
+	ahead := fmt.Sprint(`"value":1,"timestamp":`, time.Now().Add(2*time.Hour).UnixMilli())
+	for _, test := range []struct {
+		topic, good, bad string
+		isForeseen       bool
+	}{
+		{"future", `"value":1`, ahead, true},
+		{"past -c message.timestamp.before.max.ms=60000", `"value":1`, `"value":1,"timestamp":5`, true},
+		{"ids -c schema.value.validation=id", fitting, `"value":1`, true},
+		{"plain -c schema.value.validation=payload", `"value":1`, `"value":true`, false},
+	} {
+		c.run("topic create -p 3 " + test.topic)
+		topic, _, _ := strings.Cut(test.topic, " ")
+		var lines []string
+		for i := range 300 {
+			lines = append(lines, fmt.Sprintf(`{"key":"%03d",%s}`, i, test.good))
+		}
+		mended := "produce --json " + topic + " " + c.file("mended", strings.Join(lines, "\n"))
+		lines[100] = `{"key":"100",` + test.bad + "}"
+		line := "produce --json " + topic + " " + c.file("saved", strings.Join(lines, "\n"))
+		if test.isForeseen {
+			c.refused(line+" --dry-run", "line 101 of")
+		}
+		wantKeys := func(count int) {
+			keys := slices.Sorted(strings.FieldsSeq(c.run("consume --until-end -f %k\\n " + topic)))
+			isWhole := len(keys) == count && len(slices.Compact(keys)) == count
+			if !isWhole || keys[count-1] != fmt.Sprintf("%03d", count-1) {
+				t.Fatalf("%s has %q, want the first %d keys", topic, keys, count)
+			}
+		}
+		c.refused(line, "1 records were not written, the first from line 101 of", "Records sent: 100.", "--skip 100")
+		wantKeys(100)
+		c.run(mended + " --skip 100")
+		wantKeys(300)
+	}
+}
+
+func TestNewRecordsFollowTheKeysOfTheirTarget(t *testing.T) {
+	c := withSource(t, "-p 6", 50)
+	c.run("topic create b -p 6 -c cleanup.policy=compact")
+	c.write("b", numbered(0, 50), kgo.RecordPartitioner(partitioner.Named(new("crc32"))))
+	c.run("produce b --json "+c.file("saved", `{"key":"k1","value":null} {"key":"k2","value":null}`), "crc32, as in b")
+	c.run("topic copy a b --append", "crc32, as in b")
+	c.write("a", numbered(50, 60))
+	c.run("topic copy a b", "60 in total")
+	if fitting := partitioner.Fitting(c.read("b"), 6); !slices.Equal(fitting, []string{"crc32"}) {
+		t.Errorf("the keys follow %q", fitting)
+	}
+	c.write("b", numbered(0, 50))
+	c.refused("topic copy a b --append --name mixed", "no single known partitioner")
+}
+
+func TestRefusedInputRegistersNoSchema(t *testing.T) {
+	c := withSource(t, "-p 1", 0)
+	line := "produce a --registry " + c.registry + " --schema "
+	saved := " " + c.file("saved", `{"city":"Oslo"}`)
+	c.refused(line+c.file("s.avsc", strings.ReplaceAll(orderSchema, "string", "int"))+saved, "line 1 of")
+	c.run(line + c.file("s.avsc", orderSchema) + saved)
+	c.run("consume a --until-end --json --registry "+c.registry, `"value":{"city":"Oslo"},"value_schema_id":1`)
+	c.run("produce a --key-separator="+saved, "--key-separator is empty")
 }

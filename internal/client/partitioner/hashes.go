@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"hash/crc32"
 	"hash/fnv"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -49,4 +50,11 @@ func Spreads(name string, key []byte) bool { return key == nil || (name == "crc3
 // Explains reports whether a partitioner can have chosen a record's partition among so many.
 func Explains(name string, r *kgo.Record, partitions int32) bool {
 	return Spreads(name, r.Key) || ByName[name](r.Key, partitions) == r.Partition
+}
+
+// Fitting returns the names of the partitioners that explain all records, the most common first.
+func Fitting(records []*kgo.Record, partitions int32) []string {
+	return slices.DeleteFunc([]string{"murmur2", "crc32", "fnv1a"}, func(name string) bool {
+		return slices.ContainsFunc(records, func(r *kgo.Record) bool { return !Explains(name, r, partitions) })
+	})
 }

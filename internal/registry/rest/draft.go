@@ -28,8 +28,8 @@ func (e *Encoder) Reframe(draft *Encoder, data []byte) []byte {
 	return slices.Concat(e.prefix, data[len(draft.prefix):])
 }
 
-// ForeseeConflict returns an error if the registry reports that a subject would refuse a schema. Any
-// other failure is left to the registration. A schema that the subject has is no conflict.
+// ForeseeConflict returns an error if the registry reports that a subject would refuse a schema.
+// Any other failure is left to the registration. A schema that the subject has is no conflict.
 func (c *Client) ForeseeConflict(ctx context.Context, subject string, proposal any) error {
 	var verdict sr.CheckCompatibilityResult
 	path := "/compatibility/subjects/" + url.PathEscape(subject) + "/versions"
