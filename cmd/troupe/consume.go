@@ -20,7 +20,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/apps/console/records/filter"
+	"github.com/troupe-broker/troupe/apps/recordfile"
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/logscan"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 )
@@ -57,7 +59,7 @@ func newConsume() *cobra.Command {
   troupe consume orders --registry localhost:8081`,
 		Long: `Consume records and print one per line. Without --until-end, --to or --count it runs until it is interrupted, or until the
 program that reads its output ends. TOPIC/3 reads only partition 3. While no broker answers it reports what it waits for, and it
-gives up after --timeout.
+gives up after --timeout. It warns of records that are deleted before it reads them, and with an end it then exits with 1.
 
 --from and --to take start, end, an offset, -N (N before the end), a time like 2026-11-20T12:00:00Z, or how long ago, like 1h30m.
 They take the other spellings of 'troupe group reset --to' too, such as earliest and Unix times.
@@ -149,6 +151,9 @@ func (s *consumeFlags) run(c *cobra.Command, topic string) error {
 		return err
 	}
 	s.wait.out = c.ErrOrStderr()
+	r.export = recordfile.Export{Topic: topic, IsCommitted: s.committed, HasEnd: s.to != ""}
+	r.export.IsJSON = formatName == "json"
+	r.export.Warn = func(warning string) { printEscaped(s.wait.out, "troupe: warning: %s\n", warning) }
 	return s.wait.during(ctx, func(ctx context.Context) error {
 		err := s.begin(ctx, topic, r)
 		if ctx.Err() != nil {
@@ -159,7 +164,7 @@ func (s *consumeFlags) run(c *cobra.Command, topic string) error {
 				printEscaped(s.wait.out, "troupe: warning: %v\n", reason)
 			}
 		}
-		return errors.Join(err, r.out.Flush())
+		return errors.Join(err, r.out.Flush(), r.export.Finish())
 	})
 }
 
@@ -263,6 +268,7 @@ func (s *consumeFlags) read(ctx context.Context, topic string, r *recordPrinter)
 		if span.end > span.written && span.open() {
 			printEscaped(s.wait.out, "troupe: %s/%d ends at offset %d, so --to %s waits for more records\n", topic, p, span.written, s.to)
 		}
+		r.export.WarnOfDeleted(logscan.Span{Partition: p, Start: span.next - span.deleted, End: span.next})
 		if span.open() {
 			offsets[p] = span.begin
 			r.open++
@@ -295,6 +301,8 @@ type offsetRange struct {
 	end   int64      // the first offset that is not wanted; -1: none
 	// written is the partition's end offset at the start of the command.
 	written int64
+	// deleted counts the offsets from --from on that were gone by then.
+	deleted int64
 }
 
 func (s *offsetRange) open() bool { return s.end < 0 || s.next < s.end }
@@ -308,15 +316,26 @@ type recordPrinter struct {
 	out       *bufio.Writer
 	format    format
 	poller    polling.Poller
+	export    recordfile.Export
 	// search is nil if all records are printed.
 	search *filter.Search
 }
 
 func (r *recordPrinter) printAll(ctx context.Context, client *kgo.Client) error {
 	for r.open > 0 && (!r.limited || r.remaining > 0) {
-		fetches := r.poller.Poll(ctx, client, 0)
+		limited, stop := context.WithTimeout(ctx, pollTimeout)
+		fetches := r.poller.Poll(limited, client, 0)
+		stop()
 		if ctx.Err() != nil {
 			return ctx.Err()
+		}
+		fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+			if s := r.ranges[p.Partition]; s != nil {
+				r.export.Fetched(p.FetchPartition, s.next, s.end)
+			}
+		})
+		if fetches.NumRecords() == 0 {
+			r.closeExhausted(ctx, client)
 		}
 		for it := fetches.RecordIter(); !it.Done(); {
 			if err := r.printRecord(it.Next()); err != nil {
@@ -333,6 +352,20 @@ func (r *recordPrinter) printAll(ctx context.Context, client *kgo.Client) error 
 	return nil
 }
 
+// closeExhausted ends the ranges whose remaining records are gone.
+func (r *recordPrinter) closeExhausted(ctx context.Context, client *kgo.Client) {
+	var unread []logscan.Span
+	for p, s := range r.ranges {
+		if s.end <= s.written { // otherwise records can still come
+			unread = append(unread, logscan.Span{Partition: p, Start: s.next, End: s.end})
+		}
+	}
+	for _, p := range r.export.Exhausted(ctx, client, unread) {
+		r.ranges[p].next = r.ranges[p].end
+		r.open--
+	}
+}
+
 func (r *recordPrinter) printRecord(record *kgo.Record) error {
 	s := r.ranges[record.Partition]
 	if !s.open() || r.limited && r.remaining == 0 {
@@ -343,7 +376,15 @@ func (r *recordPrinter) printRecord(record *kgo.Record) error {
 	if !s.open() {
 		r.open--
 	}
-	if !wanted || record.Attrs.IsControl() {
+	if !wanted {
+		return nil
+	}
+	return r.printMatching(record)
+}
+
+func (r *recordPrinter) printMatching(record *kgo.Record) error {
+	if record.Attrs.IsControl() {
+		r.export.Printed(record)
 		return nil
 	}
 	if r.search != nil {
@@ -352,6 +393,7 @@ func (r *recordPrinter) printRecord(record *kgo.Record) error {
 		}
 	}
 	r.remaining--
+	r.export.Printed(record)
 	return r.format(r.out, record)
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/logscan"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/client/position"
 )
@@ -119,22 +120,23 @@ func (m *groupConsumer) assigned(name string) func(context.Context, *kgo.Client,
 	}
 }
 
-// positions returns the offsets at which partitions are read on, -1 if it cannot be found out. It
-// is needed only for an end: a partition that was read to its end already returns no record.
+// positions returns the offsets at which partitions are read on, -1 if it cannot be found out. They
+// show deleted records, and an end: a partition that was read to its end already returns no record.
 func (m *groupConsumer) positions(ctx context.Context, a *kadm.Client, name string, got map[string][]int32) map[int32]int64 {
 	places := map[int32]int64{}
-	if m.bounds == nil {
-		return places
-	}
 	committed, err := offsets.Committed(ctx, a, name)
-	for _, p := range got[m.bounds.Topic] {
-		o, ok := committed.Lookup(m.bounds.Topic, p)
+	for _, p := range got[m.export.Topic] {
+		o, ok := committed.Lookup(m.export.Topic, p)
+		hasOffset := ok && o.At >= 0
 		switch {
-		case err != nil || ok && o.Err != nil:
+		case err != nil, ok && o.Err != nil, !hasOffset && m.bounds == nil:
 			places[p] = -1
-		case ok && o.At >= 0:
+		case !hasOffset:
+			places[p] = m.bounds.Offset(p, m.from)
+		case m.bounds == nil || o.At >= m.bounds.In(m.bounds.Start, p):
 			places[p] = o.At
 		default:
+			m.export.WarnOfDeleted(logscan.Span{Partition: p, Start: o.At, End: m.bounds.In(m.bounds.Start, p)})
 			places[p] = m.bounds.Offset(p, m.from)
 		}
 	}
@@ -197,12 +199,28 @@ func (m *groupConsumer) printAll(ctx context.Context, client *kgo.Client) error 
 		if err := m.write(client, fetches); err != nil {
 			return err
 		}
+		if fetches.NumRecords() == 0 && m.bounds != nil {
+			m.passExhausted(ctx, client)
+		}
 		client.AllowRebalance()
 		if err := fetchError(fetches); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// passExhausted moves to the end of the partitions whose remaining records are gone.
+func (m *groupConsumer) passExhausted(ctx context.Context, client *kgo.Client) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var unread []logscan.Span
+	for p, next := range m.nextOffsets {
+		unread = append(unread, logscan.Span{Partition: p, Start: next, End: m.bounds.In(m.bounds.End, p)})
+	}
+	for _, p := range m.export.Exhausted(ctx, client, unread) {
+		m.nextOffsets[p] = m.bounds.In(m.bounds.End, p)
+	}
 }
 
 // write prints records, and then marks them for the next commit.
@@ -212,6 +230,13 @@ func (m *groupConsumer) write(client *kgo.Client, fetches kgo.Fetches) error {
 			return fmt.Errorf("group %s: %w", client.OptValue(kgo.ConsumerGroup), session.Err)
 		}
 	}
+	m.mu.Lock()
+	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+		if next, ours := m.nextOffsets[p.Partition]; ours {
+			m.export.Fetched(p.FetchPartition, next, -1)
+		}
+	})
+	m.mu.Unlock()
 	records := fetches.Records()
 	for _, record := range records {
 		if err := m.printAndAdvance(record); err != nil {
@@ -231,9 +256,5 @@ func (m *groupConsumer) printAndAdvance(record *kgo.Record) error {
 		m.nextOffsets[record.Partition] = record.Offset + 1
 	}
 	m.mu.Unlock()
-	if record.Attrs.IsControl() {
-		return nil
-	}
-	m.remaining--
-	return m.format(m.out, record)
+	return m.printMatching(record)
 }

@@ -69,6 +69,9 @@ func resolveRanges(ctx context.Context, a *kadm.Client, committed bool, topic st
 		}
 		s.next = b.Offset(p, from)
 		s.begin = kgo.NewOffset().At(s.next)
+		if from.Kind == offsets.AtOffset {
+			s.deleted = s.next - from.N
+		}
 		if to.Kind != offsets.Nowhere {
 			s.end = b.Offset(p, to)
 			s.written = b.In(b.End, p)

@@ -4,6 +4,7 @@ package records
 
 import (
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -202,4 +203,22 @@ func TestATailCountsWhatItSkips(t *testing.T) {
 	if err != nil || len(groups) > 0 {
 		t.Errorf("viewing has made the groups %v: %v", groups, err)
 	}
+}
+
+func TestAnExportReportsRecordsThatAreDeletedWhileItReads(t *testing.T) {
+	s := newSite(t)
+	s.create("t", 1)
+	var records []*kgo.Record
+	for range 600 {
+		records = append(records, &kgo.Record{Value: []byte(strings.Repeat("x", 50_000))})
+	}
+	s.produce(s.newClient(kgo.ProducerBatchCompression(kgo.NoCompression())), "t", records...)
+	body := s.open(web.URL("records-export", "topic", "t")) // it waits once the socket is full
+	defer body.Close()
+	_, err := s.admin.DeleteRecords(t.Context(), kadm.OffsetsFromRecords(*records[599]))
+	s.must(err)
+	file, err := io.ReadAll(body)
+	s.must(err)
+	missing := 600 - strings.Count(string(file), `"offset":`)
+	s.expect(string(file[len(file)-200:]), fmt.Sprintf(`{"incomplete":"%d records had been deleted`, missing))
 }
