@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/fetch"
 	"github.com/troupe-broker/troupe/internal/client/squeeze"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
@@ -38,6 +39,9 @@ type RedriveOptions struct {
 	IgnoreBadTimes bool
 	// ReplaceNewer returns a letter to a compacted topic even if its key has a newer value there.
 	ReplaceNewer bool
+	// IncludeRestored returns the letters of a dead-letter topic that was restored from a backup
+	// without their own topic. Otherwise they get an Err, since they may have been returned before.
+	IncludeRestored bool
 	// Since and Until select the letters that were written from Since on, and before Until.
 	Since, Until time.Time
 	// DryRun writes nothing.
@@ -110,7 +114,7 @@ func (c *Client) Redrive(ctx context.Context, group string, options RedriveOptio
 	}
 	r := &redrive{client: c, admin: kadm.NewClient(c.producer), group: group, options: options,
 		filter: newLetterFilter(options), partitions: map[string]int{},
-		compacted: map[string]bool{}, producerIDs: map[int64]bool{}}
+		compacted: map[string]bool{}, producerIDs: map[int64]bool{}, described: kadm.TopicDetails{}}
 	r.picker = fetch.Picker{Kafka: c.producer, Decompressor: c.producer.OptValue(kgo.WithDecompressor).(kgo.Decompressor)}
 	r.openPool()
 	defer func() { r.pool.close() }()
@@ -132,8 +136,8 @@ type redrive struct {
 	notes []string
 	// picker reads the records that their letters lack.
 	picker fetch.Picker
-	// described is the last topic whose leader epochs were needed.
-	described kadm.TopicDetail
+	// described has the topics whose leader epochs were needed.
+	described kadm.TopicDetails
 	// squeezer is set while the pool is one for large records.
 	squeezer squeeze.Compressor
 
@@ -185,9 +189,10 @@ func (r *redrive) run(ctx context.Context) error {
 		}
 	}
 	var partitions []*letterPartition
+	deleted := map[string]int64{}
 	for _, end := range ends.Offsets().Sorted() {
 		start, _ := starts.Lookup(end.Topic, end.Partition)
-		if start.Offset >= end.At {
+		if end.At == 0 {
 			continue
 		}
 		p := &letterPartition{start: start.Offset, end: end.At}
@@ -195,7 +200,16 @@ func (r *redrive) run(ctx context.Context) error {
 		if err := r.openPartition(ctx, p); err != nil {
 			return p.explain(err)
 		}
-		partitions = append(partitions, p)
+		deleted[end.Topic] += max(p.start-p.reached, 0)
+		if p.start < p.end {
+			partitions = append(partitions, p)
+		}
+	}
+	for _, topic := range topics {
+		if deleted[topic] > 0 {
+			r.note("%s has lost %s that no redrive of %s had reached, so dead letters may be missing",
+				topic, text.Plural(deleted[topic], "offset"), r.group)
+		}
 	}
 	for hasMore := true; hasMore && err == nil; {
 		hasMore, err = r.runRound(ctx, partitions)
@@ -239,6 +253,7 @@ func (r *redrive) openPartition(ctx context.Context, p *letterPartition) (err er
 		err = r.checkPlace(ctx, &p.place, p.start, p.end)
 	}
 	p.loaded = p.place.stored
+	p.reached = p.place.reach()
 	p.next = r.resume(&p.place, p.start)
 	p.span.end = p.next
 	return err

@@ -197,7 +197,8 @@ func TestRedriveOfOriginalsThatTheCompactedLogLacks(t *testing.T) {
 	_, err := kadm.NewClient(r.kafka).DeleteRecords(ctx, kadm.OffsetsFromRecords(*r.put("other:1")))
 	r.must(err)
 	r.put("replaced:2")
-	r.redrive(sdk.RedriveOptions{}, 1, 0, 2, 0)
+	r.redrive(sdk.RedriveOptions{}, 0, 0, 2, 1) // a tombstone can have expired after the second value
+	r.redrive(sdk.RedriveOptions{ReplaceNewer: true}, 1, 0, 0, 0)
 
 	// A marker has offset 6, as if compaction had removed a record and then its tombstone.
 	r.put("recreated:2")
@@ -206,6 +207,41 @@ func TestRedriveOfOriginalsThatTheCompactedLogLacks(t *testing.T) {
 	r.redrive(sdk.RedriveOptions{}, 0, 0, 1, 0)
 	r.write(r.letter(ofGo, &kgo.Record{Topic: r.topic, Key: []byte("recreated"), Offset: 500}, 0))
 	r.redrive(sdk.RedriveOptions{}, 0, 0, 1, 0)
+}
+
+func TestRedriveComparesValuesIfOffsetsHaveShifted(t *testing.T) {
+	for _, prefix := range []string{ofGo, ofSpring} {
+		r := newRedriven(t, "compact")
+		back, changed := r.put("back:1"), r.put("changed:2")
+		r.put("other:1")
+		forth := r.put("forth:1")
+		changed.Value = []byte("1")
+		for _, original := range []*kgo.Record{back, changed, forth} {
+			original.Offset = 2
+			original.Timestamp = original.Timestamp.Add(time.Duration(original.Key[0]) * time.Hour)
+			r.write(r.letter(prefix, original, 0))
+		}
+		if prefix == ofSpring { // the other value may be the same one, serialized anew
+			r.redrive(sdk.RedriveOptions{}, 2, 0, 0, 1)
+			r.redrive(sdk.RedriveOptions{ReplaceNewer: true}, 1, 0, 0, 0)
+		} else {
+			r.redrive(sdk.RedriveOptions{}, 2, 0, 1, 0)
+		}
+	}
+}
+
+func TestRedriveNotesDeletedLetters(t *testing.T) {
+	r := newRedriven(t, "delete")
+	r.write(r.letter(ofGo, r.put("a:1"), 0))
+	r.redrive(sdk.RedriveOptions{}, 1, 0, 0, 0)
+	lost := r.write(r.letter(ofGo, r.put("b:1"), 0))[0]
+	_, err := kadm.NewClient(r.kafka).DeleteRecords(ctx, kadm.OffsetsFromRecords(*lost))
+	r.must(err)
+	notes := ""
+	r.redrive(sdk.RedriveOptions{Note: func(note string) { notes += note }}, 0, 0, 0, 0)
+	if !strings.Contains(notes, "has lost 1 offset that no redrive") {
+		t.Errorf("the notes are %q", notes)
+	}
 }
 
 func TestRedriveSparesNewerValuesInOtherPartitions(t *testing.T) {

@@ -126,6 +126,14 @@ func (r *redrive) prepare(ctx context.Context, l *returning) (err error) {
 		return err
 	}
 	r.spareNewer(l)
+	if l.record != nil {
+		if err := r.checkRestored(ctx, &l.foundLetter); err != nil {
+			return err
+		}
+	}
+	if l.Err != nil {
+		l.record = nil
+	}
 	if l.record != nil && r.isOfShareGroup && !hasCopy(l.from) && r.failed.findsAgain(l.foundLetter) {
 		l.Repeated = true
 		l.record = nil

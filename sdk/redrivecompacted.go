@@ -55,6 +55,7 @@ func (t *compactedTopic) observe(r *kgo.Record) error {
 func (t *compactedTopic) observeRecent(r *kgo.Record) {
 	if own := t.targets[r.Partition]; own != nil {
 		if _, isOriginal := own.originals[r.Offset]; isOriginal {
+			own.unstable[r.Offset] = true
 			return
 		}
 	}
@@ -228,18 +229,22 @@ func (r *redrive) spareNewer(l *returning) {
 		return
 	}
 	values := cmp.Or(t.targets[r.targetOf(&l.Letter)], &newestValues{})
-	isCommitted, isRecent := false, false
+	isSuperseded, isCommitted, isRecent := values.isCompactedAway(l.Offset), false, false
+	var doubt error
 	if l.record != nil {
 		isCommitted, isRecent = t.recent[digestOf(l.record.Key)]
+		isSuperseded, doubt = values.supersedes(l.record, l.Offset, !l.headers.isSpring)
 	}
 	switch {
 	case t.refusal != nil:
 		l.Err = t.refusal
-	case isCommitted, values.isCompactedAway(l.Offset), l.record != nil && values.supersedes(l.record, l.Offset):
+	case isCommitted, isSuperseded:
 		l.Err = nil
 		l.Superseded = true
 	case isRecent:
 		l.Err = errOpenValue
+	case doubt != nil:
+		l.Err = doubt
 	default:
 		return
 	}

@@ -10,14 +10,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/deadletter"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // letterHeaders are the names of the headers that one kind of writer adds to a dead letter.
 type letterHeaders struct {
-	// prefixes match all of them. A returned record must not have its old count of attempts.
-	prefixes                        []string
-	topic, partition, offset, trace string
+	deadletter.Kind
+	partition, offset, trace string
 	// The first of group, reason and detail that a letter has counts.
 	group, reason, detail []string
 	// isSpring is set if numbers are big-endian, and a serializer has written key and value again.
@@ -27,41 +27,38 @@ type letterHeaders struct {
 }
 
 var (
-	groupLetterHeaders = &letterHeaders{prefixes: []string{"dead-letter-"}, topic: "dead-letter-topic",
+	groupLetterHeaders = &letterHeaders{Kind: deadletter.OfGroup,
 		partition: "dead-letter-partition", offset: "dead-letter-offset", group: []string{"dead-letter-group"},
 		reason: []string{"dead-letter-reason"}}
 	// shareLetterHeaders are written by a broker (KIP-1191).
-	shareLetterHeaders = &letterHeaders{prefixes: []string{protocol.DeadHeaderPrefix}, topic: protocol.DeadTopicHeader,
+	shareLetterHeaders = &letterHeaders{Kind: deadletter.OfShare,
 		partition: protocol.DeadPartitionHeader, offset: protocol.DeadOffsetHeader,
 		group: []string{protocol.DeadGroupHeader}, reason: []string{protocol.DeadMessageHeader},
 		detail: []string{protocol.DeadErrorHeader}}
 	// connectLetterHeaders name a connector instead of its group.
-	connectLetterHeaders = &letterHeaders{prefixes: []string{"__connect.errors."}, topic: "__connect.errors.topic",
+	connectLetterHeaders = &letterHeaders{Kind: deadletter.OfConnect,
 		partition: "__connect.errors.partition", offset: "__connect.errors.offset",
 		group: []string{"__connect.errors.connector.name"}, reason: []string{"__connect.errors.exception.class.name"},
 		detail: []string{"__connect.errors.exception.message"}, trace: "__connect.errors.exception.stacktrace"}
 	// streamsLetterHeaders name no application (KIP-1034).
-	streamsLetterHeaders = &letterHeaders{prefixes: []string{"__streams.errors."}, topic: "__streams.errors.topic",
+	streamsLetterHeaders = &letterHeaders{Kind: deadletter.OfStreams,
 		partition: "__streams.errors.partition", offset: "__streams.errors.offset",
 		reason: []string{"__streams.errors.exception"}, detail: []string{"__streams.errors.message"},
 		trace: "__streams.errors.stacktrace"}
 
 	// consumerLetterHeaders ends with Spring's error handler, retry topics and Cloud Stream.
 	consumerLetterHeaders = []*letterHeaders{groupLetterHeaders, connectLetterHeaders, streamsLetterHeaders,
-		springLetterHeaders("kafka_dlt-"), springLetterHeaders("kafka_"), springLetterHeaders("x-")}
+		springLetterHeaders(deadletter.SpringHandler), springLetterHeaders(deadletter.SpringRetries),
+		springLetterHeaders(deadletter.SpringCloud)}
 )
 
 func springLetterHeaders(prefix string) *letterHeaders {
-	const usualGroup = "kafka_dlt-original-consumer-group" // retry topics have it in some versions
 	original, exception, ofKey := prefix+"original-", prefix+"exception-", prefix+"key-exception-"
 	return &letterHeaders{isSpring: true, trace: exception + "stacktrace", timestamp: original + "timestamp",
-		topic: original + "topic", partition: original + "partition", offset: original + "offset",
-		group:  []string{original + "consumer-group", usualGroup},
+		Kind: deadletter.OfSpring(prefix), partition: original + "partition", offset: original + "offset",
+		group:  []string{original + "consumer-group", deadletter.SpringGroupHeader},
 		reason: []string{exception + "cause-fqcn", exception + "fqcn", ofKey + "fqcn"},
-		detail: []string{exception + "message", ofKey + "message"},
-		prefixes: []string{original + "topic", original + "partition", original + "offset", original + "timestamp",
-			original + "consumer-group", usualGroup, exception, ofKey, "retry_topic-", "kafka_deliveryAttempt",
-			"springDeserializerException"}}
+		detail: []string{exception + "message", ofKey + "message"}}
 }
 
 // springLetterTopics returns Spring's default names for the dead letters of a group in a topic.
@@ -74,7 +71,7 @@ func springLetterTopics(topic, group string) []string {
 func headersOf(r *kgo.Record) *letterHeaders {
 	for _, header := range slices.Backward(r.Headers) {
 		for _, h := range consumerLetterHeaders {
-			if header.Key == h.topic || (h == groupLetterHeaders && header.Key == h.group[0]) {
+			if header.Key == h.TopicHeader || (h == groupLetterHeaders && header.Key == h.group[0]) {
 				return h
 			}
 		}
@@ -99,7 +96,7 @@ func (h *letterHeaders) describe(from *kgo.Record) Letter {
 	partition, partitionErr := h.number(lastHeader(from, h.partition), 32)
 	offset, offsetErr := h.number(lastHeader(from, h.offset), 64)
 	letter := Letter{DeadLetters: from.Topic, LetterPartition: from.Partition, LetterOffset: from.Offset,
-		Topic: lastHeader(from, h.topic), Partition: int32(partition), Offset: offset, Key: string(from.Key),
+		Topic: lastHeader(from, h.TopicHeader), Partition: int32(partition), Offset: offset, Key: string(from.Key),
 		Reason: lastHeader(from, h.reason...), HandlerError: lastHeader(from, h.detail...), Time: from.Timestamp}
 	if h.trace != "" {
 		letter.causes = causesIn(lastHeader(from, h.trace))
@@ -131,17 +128,4 @@ func (h *letterHeaders) number(value string, bits int) (int64, error) {
 	}
 	n, err := strconv.ParseUint(value, 10, bits-1)
 	return int64(n), err
-}
-
-// others returns the headers of a record that are not those of a dead letter.
-// A record that was a dead letter before keeps the names of its earlier topics.
-func (h *letterHeaders) others(r *kgo.Record, target string) (kept []kgo.RecordHeader) {
-	for _, header := range r.Headers {
-		if !slices.ContainsFunc(h.prefixes, func(prefix string) bool { return strings.HasPrefix(header.Key, prefix) }) {
-			kept = append(kept, header)
-		} else if header.Key == h.topic && string(header.Value) != target {
-			kept = append(kept, kgo.RecordHeader{Key: protocol.OriginHeader, Value: header.Value})
-		}
-	}
-	return kept
 }

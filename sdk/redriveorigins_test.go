@@ -12,7 +12,7 @@ import (
 func TestARedrivenRecordNamesItsEarlierTopics(t *testing.T) {
 	letter := &kgo.Record{Headers: []kgo.RecordHeader{{Key: protocol.DeadTopicHeader, Value: []byte("customers")},
 		{Key: protocol.DeadTopicHeader, Value: []byte("parked")}, {Key: protocol.DeadGroupHeader}}}
-	got := fmt.Sprintf("%s", shareLetterHeaders.others(letter, "parked"))
+	got := fmt.Sprintf("%s", shareLetterHeaders.Others(letter.Headers, "parked"))
 	if got != "[{troupe-origin-topic customers}]" {
 		t.Error(got)
 	}

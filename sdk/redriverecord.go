@@ -48,7 +48,7 @@ func (r *redrive) restore(ctx context.Context, h *letterHeaders, from *kgo.Recor
 		return nil, err
 	}
 	record := fetch.Clone(&kgo.Record{Topic: letter.Topic, Key: from.Key, Value: from.Value,
-		Headers: h.others(from, letter.Topic)})
+		Headers: h.Others(from.Headers, letter.Topic)})
 	if r.options.IgnoreBadTimes && hasBadTime(letter) {
 		record.Headers = slices.DeleteFunc(record.Headers, isTimeHeader)
 	}

@@ -20,6 +20,8 @@ type letterPartition struct {
 	place redrivePlace
 	// loaded is what the group had at the start of the redrive.
 	loaded storedPlace
+	// reached is the offset up to which earlier redrives had come.
+	reached int64
 	// start and end are its offsets at the start of the redrive.
 	start, end int64
 	// The present round has the offsets from next until before roundEnd.

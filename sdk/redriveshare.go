@@ -75,7 +75,7 @@ func (r *redrive) shareRecord(ctx context.Context, from *kgo.Record, letter *Let
 	id := lastHeader(from, protocol.DeadTopicIDHeader)
 	isSameTopic, mayBeSame := id == uuidText(r.picker.TopicID()), id == ""
 	if found != nil && !isSameTopic && !mayBeSame {
-		mayBeSame, err = r.isRestored(ctx, letter, found)
+		mayBeSame, err = r.isRestored(ctx, letter.Topic, letter.Partition, found.LeaderEpoch)
 	}
 	switch {
 	case err != nil:
@@ -95,7 +95,7 @@ func (r *redrive) shareRecord(ctx context.Context, from *kgo.Record, letter *Let
 
 func hasCopy(letter *kgo.Record) bool {
 	topic := lastHeader(letter, protocol.DeadTopicHeader)
-	return letter.Key != nil || letter.Value != nil || len(shareLetterHeaders.others(letter, topic)) > 0
+	return letter.Key != nil || letter.Value != nil || len(shareLetterHeaders.Others(letter.Headers, topic)) > 0
 }
 
 func uuidText(id [16]byte) string {

@@ -45,6 +45,43 @@ func TestLettersReturnToATopicThatIsRestoredUnderANewID(t *testing.T) {
 	h.awaitUnfinished("new:ready bad:ready")
 }
 
+func TestLettersThatAreRestoredAloneDoNotReturnAgain(t *testing.T) {
+	h := startWithLetter(t)
+	h.create(CreateOptions{})
+	client, err := sdk.Connect(t.Context(), h.Addrs()[0])
+	h.check(err)
+	defer client.Close()
+	redrive := func(options sdk.RedriveOptions, want int) {
+		t.Helper()
+		if returned, err := client.Redrive(t.Context(), "workers", options); returned != want || err != nil {
+			t.Fatalf("%d letters have returned, want %d: %v", returned, want, err)
+		}
+	}
+	restore := func(topics ...string) {
+		options := RestoreOptions{Topics: map[string]string{}}
+		for _, topic := range topics {
+			options.Topics[topic] = topic
+		}
+		_, err = kadm.NewClient(h.client).DeleteTopics(t.Context(), topics...)
+		h.check(err)
+		h.restore(h.store, options)
+		client.Close()
+		client, err = sdk.Connect(t.Context(), h.Addrs()[0])
+		h.check(err)
+		t.Cleanup(func() { client.Close() })
+	}
+	redrive(sdk.RedriveOptions{}, 1)
+	restore("dlq.jobs")
+	var refusal error
+	redrive(sdk.RedriveOptions{Report: func(l sdk.Letter) { refusal = l.Err }}, 0)
+	if !strings.Contains(fmt.Sprint(refusal), "--include-restored") {
+		t.Errorf("the letter has the error %v", refusal)
+	}
+	redrive(sdk.RedriveOptions{IncludeRestored: true}, 1)
+	restore("dlq.jobs", "jobs")
+	redrive(sdk.RedriveOptions{}, 1)
+}
+
 func TestTheRetentionWarningNamesQueues(t *testing.T) {
 	old := startWithLetter(t)
 	old.create(CreateOptions{})

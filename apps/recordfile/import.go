@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/deadletter"
 	"github.com/troupe-broker/troupe/internal/client/partitioner"
 )
 
@@ -63,7 +64,8 @@ type Import struct {
 	order    keyOrder
 	offsets  offsetOrder
 	isChosen bool
-	hasMoved bool
+	// hasMoved and hasRevived are set after their notes.
+	hasMoved, hasRevived bool
 }
 
 // Run calls send for each record of the files, or of in if there are none, until that returns
@@ -165,6 +167,10 @@ func (im *Import) place(r *kgo.Record) error {
 	}
 	if im.KeepPartitions || (!im.isChosen && im.routing.keeps(r)) {
 		partitioner.Choose(r, r.Partition)
+	}
+	if r.Topic != im.Target.Name && deadletter.Revive(r, im.Target.Name) && !im.hasRevived {
+		im.hasRevived = true
+		im.Note("dead letters of " + im.Target.Name + " are written without the headers of their failure")
 	}
 	r.Topic = im.Target.Name
 	r.Offset = 0

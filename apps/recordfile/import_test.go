@@ -105,7 +105,7 @@ func TestImportPlacesKeysLikeTheirProducers(t *testing.T) {
 		"unknown and unsafe": {export("t", custom, 6, 40), "refused after 0"},
 	} {
 		got, sent := "", 0
-		im := Import{Target: Target{Name: "t", Partitions: 6, IsCompacted: true}, Note: func(note string) { got += note }}
+		im := Import{Target: Target{"t", 6, true, nil}, Note: func(note string) { got += note }}
 		_, err := im.Run(t.Context(), strings.NewReader(c.file), nil, func(*kgo.Record, Origin) bool {
 			sent++
 			return true
@@ -183,7 +183,8 @@ func TestImportFollowsTheKeysOfItsTarget(t *testing.T) {
 		"repair":            {custom, true, export("t", partitioner.CRC32, 6, 20), "written with crc32"},
 	} {
 		keys, err := readAll(t, export("t", c.place, 6, 40))
-		if got := outcome(t, Import{Target: Target{"t", 6, c.isCompacted, keys}}, c.file); !strings.Contains(got, c.want) {
+		got := outcome(t, Import{Target: Target{"t", 6, c.isCompacted, keys}}, c.file)
+		if !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q: %v", name, got, c.want, err)
 		}
 	}
@@ -192,7 +193,7 @@ func TestImportFollowsTheKeysOfItsTarget(t *testing.T) {
 func TestImportRefusesFallingOffsets(t *testing.T) {
 	newestFirst := func(count, keys int) (file string) {
 		for offset := count; offset > 0; offset-- {
-			file += fmt.Sprintf(`{"partition":0,"offset":%d,"timestamp":%[1]d,"key":"%d","value":1}`, offset, offset%keys)
+			file += fmt.Sprintf(`{"offset":%d,"timestamp":%[1]d,"key":"%d","value":1}`, offset, offset%keys)
 		}
 		return file
 	}
@@ -210,6 +211,22 @@ func TestImportRefusesFallingOffsets(t *testing.T) {
 	} {
 		if got := outcome(t, c.im, c.file); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestRepairedLetterLosesTheHeadersOfItsFailure(t *testing.T) {
+	const letter = `{"topic":"t-dlt","value":1,"headers":["kafka_original-topic","t","kafka_original-offset","0",` +
+		`"retry_topic-attempts","3","kafka_dlt-original-consumer-group","g","trace","x"]}`
+	for target, want := range map[string]int{"t": 1, "t-dlt": 5, "archive": 5} {
+		var got []kgo.RecordHeader
+		im := Import{Target: Target{Name: target}, Note: func(string) {}}
+		_, err := im.Run(t.Context(), strings.NewReader(letter), nil, func(r *kgo.Record, _ Origin) bool {
+			got = r.Headers
+			return true
+		})
+		if err != nil || len(got) != want || got[want-1].Key != "trace" {
+			t.Errorf("%s gets %s: %v", target, got, err)
 		}
 	}
 }

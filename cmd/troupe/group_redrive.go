@@ -79,6 +79,8 @@ func (s *redriveFlags) command(c *cobra.Command, usual string) *cobra.Command {
 	f.StringVar(&s.since, "since", "", "only dead letters from this `time` on")
 	f.StringVar(&s.until, "until", "", "only dead letters before this `time`")
 	f.BoolVar(&s.options.ReplaceNewer, "replace-newer", false, "in a compacted topic, return records whose keys have newer values too")
+	f.BoolVar(&s.options.IncludeRestored, "include-restored", false,
+		"also return dead letters that were restored without their own topic")
 	f.BoolVar(&s.options.DryRun, "dry-run", false, "show what would be redriven, without writing anything")
 	return c
 }

@@ -10,10 +10,13 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe-broker/troupe/internal/client/deadletter"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/client/position"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
@@ -36,7 +39,7 @@ type commitFlags struct {
 func (f *commitFlags) attach(c *cobra.Command, dryRunHelp string) *cobra.Command {
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, dryRunHelp)
 	c.Flags().BoolVar(&f.newGroup, "new-group", false, newGroupHelp)
-	c.Flags().BoolVar(&f.yes, "yes", false, "skip unread records even for a time or an offset beyond the end")
+	c.Flags().BoolVar(&f.yes, "yes", false, "skip unread records even for a time or an offset beyond the end, or rewind GROUP.redrive")
 	return f.clientFlags.attach(c)
 }
 
@@ -269,9 +272,27 @@ func (s resetter) planReset(c *cobra.Command, a *admin.Client, name string, f *c
 	return rows, nil
 }
 
+// protectRedrive refuses to rewind the progress of a redrive.
+func (f *commitFlags) protectRedrive(c *cobra.Command, group string) error {
+	if !strings.HasSuffix(group, protocol.RedriveSuffix) {
+		return nil
+	}
+	return f.withAdmin(c.Context(), func(a *kadm.Client) error {
+		if err := deadletter.ProtectProgress(c.Context(), a, group); err != nil {
+			return fmt.Errorf("%w: add --yes if you want that", err)
+		}
+		return nil
+	})
+}
+
+func isNoAdvance(r admin.Reset) bool { return r.Committed != nil && r.To <= *r.Committed }
+
 // reset commits the targets and prints the offsets. A dry run commits nothing.
 func (s resetter) reset(c *cobra.Command, a *admin.Client, name string, f *commitFlags, targets []resetTarget) error {
 	rows, err := s.planReset(c, a, name, f, targets)
+	if err == nil && !f.yes && slices.ContainsFunc(rows, isNoAdvance) {
+		err = f.protectRedrive(c, name)
+	}
 	if err == nil && !f.dryRun {
 		err = s.commit(a, c.Context(), name, rows)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/apps/console/web"
+	"github.com/troupe-broker/troupe/internal/client/deadletter"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/admin"
@@ -81,6 +82,9 @@ func planReset(r *web.Request) (*web.Change, error) {
 	}
 	if reason := g.stillRunning(); reason != "" {
 		return nil, web.Errorf(http.StatusConflict, "%s", reason)
+	}
+	if err := deadletter.ProtectProgress(r.Context(), r.Kadm(), g.Name); err != nil {
+		return nil, web.Errorf(http.StatusConflict, "The group %v. 'troupe group reset --yes' resets it anyway.", err)
 	}
 	to, where, err := typedPosition(r)
 	if err != nil {
