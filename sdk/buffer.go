@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
@@ -17,13 +18,16 @@ const (
 	queuedBytesMax = 6 << 20
 	pollDelayMax   = 100 * time.Millisecond
 	// While more than waitingBytesMax are not handled, a partition with more than its share of that is
-	// not fetched. So twice as much can wait, and a poll.
+	// not fetched. So twice as much can wait, and a poll. A small memory limit lowers it.
 	waitingBytesMax = 32 << 20
 )
 
 // buffer bounds the records that are fetched and not handled. The scheduler's lock guards it.
 type buffer struct {
-	kafka *kgo.Client
+	kafka    *kgo.Client
+	consumer *bounded.Consumer
+	// waitingMax is waitingBytesMax or less, as of the last poll.
+	waitingMax int
 	// room has a value when the queues have become shorter.
 	room chan struct{}
 }
@@ -32,7 +36,7 @@ func (b *buffer) changed() { delay.Wake(b.room) }
 
 // freed fetches a partition again when it is within its share.
 func (b *buffer) freed(p *partition, partitions int) {
-	if p.bytes <= waitingBytesMax/partitions {
+	if p.bytes <= b.waitingMax/partitions {
 		b.resume(p)
 	}
 }
@@ -50,11 +54,13 @@ func (b *buffer) limit(partitions map[TopicPartition]*partition) {
 	for _, p := range partitions {
 		total += p.bytes
 	}
-	if total <= waitingBytesMax {
+	b.consumer.Keep(int64(total))
+	b.waitingMax = int(min(waitingBytesMax, b.consumer.Part()/3))
+	if total <= b.waitingMax {
 		return
 	}
 	for _, p := range partitions {
-		if !p.full && p.bytes > waitingBytesMax/len(partitions) {
+		if !p.full && p.bytes > b.waitingMax/len(partitions) {
 			p.full = true
 			b.kafka.PauseFetchPartitions(map[string][]int32{p.Topic: {p.Partition}})
 		}
@@ -88,5 +94,5 @@ func (s *scheduler) crowded() bool {
 			queued += p.queued
 		}
 	}
-	return queued > queuedBytesMax
+	return queued > min(queuedBytesMax, int(s.buffer.consumer.Part()/4))
 }

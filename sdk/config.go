@@ -12,9 +12,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/clientconfig"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/partitioner"
+	"github.com/troupe-broker/troupe/internal/memory"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 )
 
 // Defaults of producers.
@@ -33,7 +36,8 @@ func defaults() []kgo.Opt {
 		kgo.UnknownTopicRetries(20),
 		kgo.WithHooks(dialPause{}),
 		kgo.ProducerLinger(defaultLinger),
-		kgo.MaxBufferedBytes(64 << 20),
+		kgo.MaxBufferedBytes(int(shares.ProduceBuffer.Of(memory.Limit()))),
+		bounded.BatchLimit(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		// A partition that is assigned during a fetch has to wait for its end: by default 5 seconds.
 		kgo.FetchMaxWait(500 * time.Millisecond),

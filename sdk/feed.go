@@ -39,7 +39,7 @@ func (c innerClient) NewFeed(topic link.Topic, deliveryBytes int32) (link.Feed, 
 	}
 	r.wanted = map[int32]bool{}
 	r.wait = feedWait
-	r.limit = newFetchLimit(deliveryBytes)
+	r.bounds.PartitionBytes = int64(deliveryBytes)
 	f := &feed{reader: r, topic: topic, done: make(chan struct{}), subscriptions: map[int32]*subscription{}}
 	go f.run()
 	return f, nil

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/fetch"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 )
@@ -28,17 +29,14 @@ type fetcher struct {
 	rack              string
 	maxBytes          int32
 	partitionMaxBytes int32
-	decompressor      kgo.Decompressor
-	// limit is nil unless the memory of decoded records is bounded.
-	limit *fetchLimit
+	bounds            *bounded.Reader
 }
 
 func newFetcher(in inspector, committed bool) fetcher {
-	f := fetcher{inspector: in, committed: committed}
+	f := fetcher{inspector: in, committed: committed, bounds: bounded.NewReader(in.kafka)}
 	f.rack, _ = in.kafka.OptValue(kgo.Rack).(string)
 	f.maxBytes, _ = in.kafka.OptValue(kgo.FetchMaxBytes).(int32)
 	f.partitionMaxBytes, _ = in.kafka.OptValue(kgo.FetchMaxPartitionBytes).(int32)
-	f.decompressor, _ = in.kafka.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
 	return f
 }
 
@@ -49,6 +47,7 @@ type brokerFetch struct {
 	wait       time.Duration
 	sent       time.Time
 	partitions []*partitionFetch
+	bound      *bounded.Fetch
 	// asOf is a time at or after which the broker has read the logs.
 	asOf time.Time
 }
@@ -121,7 +120,7 @@ func (f *fetcher) parseResponse(b *brokerFetch, response fetch.Response) (advanc
 	for _, from := range response.Parts {
 		p := b.partitions[from.Index]
 		bytes += len(from.RecordBatches)
-		f.parse(p, from.FetchResponseTopicPartition, b.broker)
+		f.parse(p, from.FetchResponseTopicPartition, b)
 		advanced = advanced || p.next > p.offset
 	}
 	for _, p := range b.partitions {
@@ -134,20 +133,22 @@ func (f *fetcher) request(ctx context.Context, b *brokerFetch) (fetch.Response, 
 	if b.broker < 0 {
 		return fetch.Response{}, kerr.LeaderNotAvailable
 	}
-	request := fetch.Request{Wait: b.wait, MaxBytes: f.maxBytes, Isolation: f.isolation(), Rack: f.rack}
+	request := fetch.Request{Wait: b.wait, MaxBytes: b.bound.MaxBytes(f.maxBytes), Isolation: f.isolation(),
+		Rack: f.rack}
 	for _, p := range b.partitions {
 		request.Partitions = append(request.Partitions, fetch.Partition{Topic: f.topic, TopicID: b.topicID, Number: p.partition,
-			Offset: p.offset, MaxBytes: f.limit.requestBytes(f.partitionMaxBytes), LeaderEpoch: &p.leader.epoch, LastFetchedEpoch: &p.epoch})
+			Offset: p.offset, MaxBytes: b.bound.PartitionMaxBytes(f.partitionMaxBytes),
+			LeaderEpoch: &p.leader.epoch, LastFetchedEpoch: &p.epoch})
 	}
 	return request.Send(ctx, f.kafka.Broker(int(b.broker)))
 }
 
 // parse converts a broker's response for one partition. Only the leader decides that an offset is
 // not in the log: a follower may lag.
-func (f *fetcher) parse(p *partitionFetch, from *kmsg.FetchResponseTopicPartition, broker int32) {
+func (f *fetcher) parse(p *partitionFetch, from *kmsg.FetchResponseTopicPartition, b *brokerFetch) {
 	outOfRange, diverging := from.ErrorCode == kerr.OffsetOutOfRange.Code, from.DivergingEpoch.EndOffset >= 0
 	switch {
-	case broker != p.leader.broker && (outOfRange || diverging || from.PreferredReadReplica >= 0):
+	case b.broker != p.leader.broker && (outOfRange || diverging || from.PreferredReadReplica >= 0):
 		p.err = kerr.OffsetNotAvailable
 	case outOfRange:
 		p.outOfRange = &logRange{}
@@ -157,14 +158,14 @@ func (f *fetcher) parse(p *partitionFetch, from *kmsg.FetchResponseTopicPartitio
 		p.err = kerr.ErrorForCode(from.ErrorCode)
 	case diverging:
 		p.diverging = &from.DivergingEpoch
-	case from.PreferredReadReplica >= 0 && from.PreferredReadReplica != broker:
+	case from.PreferredReadReplica >= 0 && from.PreferredReadReplica != b.broker:
 		p.replica = from.PreferredReadReplica
 	default:
-		f.parseBatches(p, from)
+		f.parseBatches(p, from, b.bound)
 	}
 }
 
-func (f *fetcher) parseBatches(p *partitionFetch, from *kmsg.FetchResponseTopicPartition) {
+func (f *fetcher) parseBatches(p *partitionFetch, from *kmsg.FetchResponseTopicPartition, bound *bounded.Fetch) {
 	options := kgo.ProcessFetchPartitionOpts{Offset: p.offset, Topic: f.topic, Partition: p.partition}
 	p.highWatermark = from.HighWatermark
 	p.end = from.HighWatermark
@@ -172,7 +173,7 @@ func (f *fetcher) parseBatches(p *partitionFetch, from *kmsg.FetchResponseTopicP
 		options.IsolationLevel = kgo.ReadCommitted()
 		p.end = from.LastStableOffset
 	}
-	parsed, next := f.limit.decode(options, from, f.decompressor)
+	parsed, next := bound.Decode(options, from)
 	if parsed.Err != nil {
 		if len(parsed.Records) == 0 {
 			p.err = parsed.Err

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/partitioner"
-	"github.com/troupe-broker/troupe/internal/client/polling"
 )
 
 // partitionsFunc is the type of franz-go's callbacks for a rebalance.
@@ -30,6 +30,7 @@ type chosenOptions struct {
 	isolation    int8
 	instanceID   *string
 	partitioner  kgo.Partitioner
+	decompressor kgo.Decompressor
 	// grace is how long a rebalance or a stop waits for running handlers.
 	grace        time.Duration
 	retryTimeout func(key int16) time.Duration
@@ -83,6 +84,7 @@ func (m *member) readOptions() error {
 	}
 	c.partitioner, _ = probe.OptValue(kgo.RecordPartitioner).(kgo.Partitioner)
 	c.partitioner = partitioner.Over(c.partitioner)
+	c.decompressor = bounded.DecompressorOf(probe)
 	rebalance, _ := probe.OptValue(kgo.RebalanceTimeout).(time.Duration)
 	c.grace = min(drainTimeout, rebalance/3)
 	c.retryTimeout, _ = probe.OptValue(kgo.RetryTimeoutFn).(func(int16) time.Duration)
@@ -145,7 +147,6 @@ func (s *session) options() []kgo.Opt {
 		kgo.ConsumeResetOffset(c.reset),
 		kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(),
-		polling.Option(),
 		kgo.OnPartitionsAssigned(both(s.assigned, c.assigned)),
 		kgo.OnPartitionsRevoked(both(s.revoked, c.revoked)),
 		kgo.OnPartitionsLost(both(s.lost, c.lost)),
@@ -163,7 +164,7 @@ func (s *session) options() []kgo.Opt {
 		own = append(own, kgo.ConsumeRegex(), kgo.ConsumeTopics("^(?:"+s.pattern+")$"),
 			kgo.ConsumeExcludeTopics(regexp.QuoteMeta(deadLettersSuffix)+"$", "^"+regexp.QuoteMeta(s.deadLetters)+"$"))
 	}
-	return s.kafkaOptions(own...)
+	return s.kafkaOptions(append(own, s.poller.Options()...)...)
 }
 
 // both returns a callback that calls the session's function and then the user's.

@@ -19,7 +19,7 @@ import (
 //
 // It sends its own fetches, since the consumer of franz-go does not report the offset it has
 // reached, removed records, or a topic that was created again. At most one fetch for each broker is
-// on its way or waits for poll, which bounds the memory.
+// on its way or waits for poll.
 type reader struct {
 	fetcher
 	log kgo.Logger
@@ -107,6 +107,7 @@ func (r *reader) close() {
 	r.end(nil)
 	r.kafka.Close()
 	r.requests.Wait()
+	r.bounds.Close()
 }
 
 // within returns a context that also ends with the reader. Any goroutine can call it.
@@ -214,6 +215,7 @@ func (r *reader) sendFetch(b *brokerFetch) {
 	first := r.rounds[b.broker] % len(b.partitions)
 	r.rounds[b.broker]++
 	b.partitions = slices.Concat(b.partitions[first:], b.partitions[:first])
+	b.bound = r.bounds.NewFetch(len(r.rounds))
 	r.fetching[b.broker] = true
 	r.requests.Go(func() {
 		r.fetch(r.life, b)

@@ -34,8 +34,15 @@ func TestCursorPassesAGapAtTheEnd(t *testing.T) {
 func TestDeferredBatchIsNoGap(t *testing.T) {
 	c := &cursor{}
 	c.moveTo(2)
+	kafka, err := newProbe(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer kafka.Close()
+	f := newFetcher(inspector{kafka: kafka}, false)
+	defer f.bounds.Close()
 	for range 2 * emptyFetchesMax {
-		b := &brokerFetch{}
+		b := &brokerFetch{bound: f.bounds.NewFetch(1)}
 		b.add(&cursor{partition: 1})
 		b.add(c)
 		deferred := kmsg.NewFetchResponseTopicPartition()
@@ -44,7 +51,7 @@ func TestDeferredBatchIsNoGap(t *testing.T) {
 		served.Partition = 1
 		served.RecordBatches = []byte{0}
 		parts := []fetch.Part{{FetchResponseTopicPartition: &deferred, Index: 1}, {FetchResponseTopicPartition: &served, Index: 0}}
-		new(fetcher).parseResponse(b, fetch.Response{Parts: parts})
+		f.parseResponse(b, fetch.Response{Parts: parts})
 		if d := c.apply(b.partitions[1], time.Time{}, time.Time{}); d.next != 2 || d.caughtUp || d.compacted {
 			t.Fatalf("the cursor at 2 delivers %+v", d)
 		}

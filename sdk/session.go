@@ -24,7 +24,8 @@ const leaveTimeout = 5 * time.Second
 // ends if the client cannot go on, as with a topic that was made again.
 type session struct {
 	*member
-	kafka *kgo.Client
+	kafka  *kgo.Client
+	poller *polling.Poller
 	// made is closed when kafka is set. The client can call back sooner.
 	made chan struct{}
 	// alive ends all requests of the client.
@@ -45,7 +46,7 @@ type session struct {
 // runSession polls until ctx ends, or returns the reason for another session.
 func runSession(ctx context.Context, m *member) error {
 	s := &session{member: m, made: make(chan struct{}), committing: make(chan struct{}, 1), rebalancing: make(chan struct{}, 1),
-		seen: map[string]topicState{}, cancelCommit: func() {}}
+		seen: map[string]topicState{}, cancelCommit: func() {}, poller: polling.New(m.group, m.chosen.decompressor)}
 	var kill context.CancelFunc
 	s.alive, kill = context.WithCancel(m.chosen.parent)
 	defer kill()
@@ -59,6 +60,7 @@ func runSession(ctx context.Context, m *member) error {
 	}
 	m.scheduler.mu.Lock()
 	m.scheduler.buffer.kafka = s.kafka
+	m.scheduler.buffer.consumer = s.poller.Consumer
 	m.scheduler.mu.Unlock()
 	close(s.made)
 
@@ -66,9 +68,8 @@ func runSession(ctx context.Context, m *member) error {
 	loops.Go(func() { s.commitLoop(ctx) })
 	loops.Go(func() { s.watchLoop(ctx) })
 	loops.Go(func() { s.probeLoop(ctx) })
-	var poller polling.Poller
 	for ctx.Err() == nil {
-		fetches := poller.Poll(ctx, s.kafka, pollRecordsMax)
+		fetches := s.poller.Poll(ctx, pollRecordsMax)
 		s.dispatch(fetches)
 		s.kafka.AllowRebalance()
 		fetches.EachError(s.fetchFailed)

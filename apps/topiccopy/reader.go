@@ -34,6 +34,7 @@ func readSample(ctx context.Context, o *Options, source *topic) (sample []*kgo.R
 	spans, err := whole.remaining(b, source.partitions)
 	q := logscan.Request{Topic: source.name, SkipDeleted: true, Bound: o.bound, FetchBytes: fetchBytesMin}
 	fetcher := logscan.NewFetcher(source.kafka, q, source.id)
+	defer fetcher.Close()
 	for ; err == nil && len(spans) > 0 && len(sample) < sampleTotal; spans = spans[1:] {
 		var records []*kgo.Record
 		records, _, err = fetcher.Fetch(ctx, spans[0])
@@ -81,7 +82,10 @@ func startReader(ctx context.Context, o *Options, source *topic, p *plan) <-chan
 		q.FetchBytes = int32(max(fetchBytesMin, mergeBytes/len(p.spans)))
 	}
 	r.fetcher = logscan.NewFetcher(source.kafka, q, source.id)
-	go func() { r.send(ctx, chunk{err: cmp.Or(read(ctx, slices.Clone(p.spans)), errComplete)}) }()
+	go func() {
+		defer r.fetcher.Close()
+		r.send(ctx, chunk{err: cmp.Or(read(ctx, slices.Clone(p.spans)), errComplete)})
+	}()
 	return r.chunks
 }
 

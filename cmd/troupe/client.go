@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/internal/format/when"
@@ -85,6 +86,7 @@ func (b *clusterAddress) newClient(options ...kgo.Opt) (*kgo.Client, error) {
 		kgo.RetryTimeout(20 * time.Second),
 		// With the default age a command would show a cluster as it was five seconds ago.
 		kgo.MetadataMinAge(metadataAgeMin),
+		bounded.BatchLimit(),
 	}, ssl.KafkaOptions(configured, options))...)
 	if err != nil {
 		return nil, usageError{err}

@@ -21,6 +21,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/console/records/filter"
 	"github.com/troupe-broker/troupe/apps/recordfile"
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/logscan"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
@@ -277,7 +278,7 @@ func (s *consumeFlags) read(ctx context.Context, topic string, r *recordPrinter)
 	if r.open == 0 {
 		return nil
 	}
-	client, err := s.dialConsumer(ctx, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: offsets}))
+	client, err := s.dialConsumer(ctx, r, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: offsets}))
 	if err != nil {
 		return err
 	}
@@ -285,13 +286,19 @@ func (s *consumeFlags) read(ctx context.Context, topic string, r *recordPrinter)
 	return r.printAll(ctx, client)
 }
 
-// dialConsumer connects a client that fetches as the flags require.
-func (s *consumeFlags) dialConsumer(ctx context.Context, options ...kgo.Opt) (*kgo.Client, error) {
-	options = append(options, kgo.KeepControlRecords(), polling.Option(), kgo.FetchMaxWait(500*time.Millisecond))
+// dialConsumer connects a client that fetches for r as the flags require.
+func (s *consumeFlags) dialConsumer(ctx context.Context, r *recordPrinter, options ...kgo.Opt) (*kgo.Client, error) {
+	probe, err := s.newClient()
+	if err != nil {
+		return nil, err
+	}
+	probe.Close()
+	r.poller = polling.New("consume", bounded.DecompressorOf(probe))
+	options = append(options, kgo.KeepControlRecords(), kgo.FetchMaxWait(500*time.Millisecond))
 	if s.committed {
 		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
-	return s.dial(ctx, options...)
+	return s.dial(ctx, append(options, r.poller.Options()...)...)
 }
 
 // offsetRange is the range to read of a partition.
@@ -315,7 +322,7 @@ type recordPrinter struct {
 	limited   bool
 	out       *bufio.Writer
 	format    format
-	poller    polling.Poller
+	poller    *polling.Poller
 	export    recordfile.Export
 	// search is nil if all records are printed.
 	search *filter.Search
@@ -324,7 +331,7 @@ type recordPrinter struct {
 func (r *recordPrinter) printAll(ctx context.Context, client *kgo.Client) error {
 	for r.open > 0 && (!r.limited || r.remaining > 0) {
 		limited, stop := context.WithTimeout(ctx, pollTimeout)
-		fetches := r.poller.Poll(limited, client, 0)
+		fetches := r.poller.Poll(limited, 0)
 		stop()
 		if ctx.Err() != nil {
 			return ctx.Err()

@@ -61,8 +61,8 @@ func (s *consumeFlags) runGroup(ctx context.Context, topic string, r *recordPrin
 	if err := s.withAdmin(ctx, func(a *kadm.Client) error { return s.checkTopic(ctx, a, topic, m) }); err != nil {
 		return err
 	}
-	client, err := s.dialConsumer(ctx, kgo.ConsumerGroup(s.group), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(clientOffset(from)),
-		kgo.AutoCommitMarks(), kgo.BlockRebalanceOnPoll(),
+	client, err := s.dialConsumer(ctx, r, kgo.ConsumerGroup(s.group), kgo.ConsumeTopics(topic),
+		kgo.ConsumeResetOffset(clientOffset(from)), kgo.AutoCommitMarks(), kgo.BlockRebalanceOnPoll(),
 		kgo.OnPartitionsAssigned(m.assigned(s.group)), kgo.OnPartitionsRevoked(m.revoked), kgo.OnPartitionsLost(m.lost))
 	if err != nil {
 		return err
@@ -191,7 +191,7 @@ func (m *groupConsumer) printAll(ctx context.Context, client *kgo.Client) error 
 			most = int(min(m.remaining, 1<<16))
 		}
 		limited, stop := context.WithTimeout(ctx, pollTimeout)
-		fetches := m.poller.Poll(limited, client, most)
+		fetches := m.poller.Poll(limited, most)
 		stop()
 		if ctx.Err() != nil || fetches.IsClientClosed() {
 			return nil // an interrupt is a normal end

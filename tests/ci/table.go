@@ -174,6 +174,7 @@ func operationJobs() []*job {
 			job{name: "commands", packages: "cmd/..."},
 			job{name: "apply", packages: "apps/kubernetes tests/apply", watches: "apps/apply apps/manifest apps/security"},
 			job{name: "backups", packages: "apps/backups"},
+			job{name: "readers", packages: "tests/readers", watches: "internal/client apps/connect/task"},
 			job{name: "balance", packages: "tests/balance", watches: "sdk/admin internal/placement"},
 			job{name: "doctor", packages: "tests/doctor", watches: "sdk/admin"},
 			job{name: "files", packages: "tests/restore", run: "EachFile", watches: broker},

@@ -8,7 +8,9 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/rest/client"
 	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/metric"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 )
 
@@ -83,8 +85,21 @@ func (s *Server) metrics(r *request) (response, error) {
 		addTables(samples, status.Name, tables)
 		addSyncedTables(samples, status.Name, synced)
 	}
+	addMemory(samples, bounded.Use())
 	var content strings.Builder
 	samples.Print(&content)
 	r.header.Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	return ok(plainText(content.String()))
+}
+
+// addMemory adds the memory of the records that this worker has fetched.
+func addMemory(samples metric.Samples, use shares.Use) {
+	holders := metric.Gauge("troupe_connect_readers_connector_bytes", "The connectors that hold most records.")
+	samples.Declare(holders)
+	for _, h := range use.Holders {
+		samples.Add(holders, h.Bytes, "connector", h.Name)
+	}
+	samples.Add(metric.Gauge("troupe_connect_readers_bytes", "Fetched records that this worker holds."), use.Bytes)
+	samples.Add(metric.Gauge("troupe_connect_readers_max_bytes", "The share of memory for them."), use.BytesMax)
+	samples.Add(metric.Counter("troupe_connect_readers_waits_total", "Fetches that have waited for memory."), use.Waits)
 }

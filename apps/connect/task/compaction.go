@@ -55,16 +55,11 @@ func (s *sinkRun) noteRemoved(p connect.Partition, next, end int64, cause string
 		if err != nil || found.isBefore || found.isAfter {
 			return err
 		}
-		first := next
-		for _, r := range found.records {
-			if r.Offset == next {
-				next++
-			}
-		}
-		if next == first {
+		if found.count == 0 {
 			s.noteGap(p, state.Gap{Cause: cause, From: next})
 			break
 		}
+		next += found.count
 	}
 	return nil
 }

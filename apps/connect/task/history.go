@@ -66,9 +66,9 @@ func (f probed) match(last state.Last) match {
 		return matchExpired
 	case f.isAfter:
 		return matchOther
-	case len(f.records) == 0 || f.records[0].Offset != last.Offset:
+	case f.count == 0:
 		return matchCompacted
-	case last.Checksum == 0 || last.Checksum == checksumOf(f.records[0]):
+	case last.Checksum == 0 || last.Checksum == f.checksum:
 		return matchSame
 	}
 	return matchOther

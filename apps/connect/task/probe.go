@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/fetch"
@@ -22,8 +23,10 @@ import (
 
 // probed is what a log has at an offset.
 type probed struct {
-	// records are the next ones, with markers and those of aborted transactions.
-	records []*kgo.Record
+	// count is how many records follow without a gap, with markers and those of aborted transactions.
+	count int64
+	// checksum is the checksum of the first one.
+	checksum uint32
 	// isBefore and isAfter are set if the offset is outside the log.
 	isBefore, isAfter bool
 }
@@ -45,7 +48,9 @@ func (l *ledger) probe(ctx context.Context, p connect.Partition, offset int64, b
 		if errors.Is(err, kerr.CorruptMessage) {
 			return found, fmt.Errorf("%s: %w", p, polling.ErrDamaged)
 		}
-		if refusal, is := errors.AsType[*kerr.Error](err); is && !refusal.Retriable || !delay.For(ctx, restartBackoff.Min) {
+		refusal, is := errors.AsType[*kerr.Error](err)
+		isRefused := is && !refusal.Retriable
+		if isRefused || errors.Is(err, kgo.ErrMaxDecompress) || !delay.For(ctx, restartBackoff.Min) {
 			return found, fault.Explain(p.String(), err)
 		}
 	}
@@ -56,23 +61,45 @@ func (l *ledger) probeOnce(ctx context.Context, p connect.Partition, offset int6
 	if err != nil {
 		return probed{}, err
 	}
-	decompressor, _ := l.env.Cluster.Kafka.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
-	options := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: offset}
-	decoded, _ := kgo.ProcessFetchPartition(options, fetched, decompressor, nil)
-	if len(decoded.Records) > 0 {
-		return probed{records: decoded.Records}, nil
+	found, hasRecords, decodeErr := summarize(l.env.Cluster.Kafka, fetched, offset)
+	if hasRecords {
+		return found, nil
 	}
-	if decoded.Err != nil && !errors.Is(decoded.Err, kerr.OffsetOutOfRange) {
-		return probed{}, decoded.Err
+	if decodeErr != nil && !errors.Is(decodeErr, kerr.OffsetOutOfRange) {
+		return probed{}, decodeErr
 	}
 	// The high watermark of a new leader can be too low in a fetch, but not in a list of offsets.
 	bounds, listErr := layout{p.Topic: {}}.loadBounds(ctx, l.env.Cluster, l.env.Cluster.Admin.ListEndOffsets)
 	start, end, err := bounds.of(p)
-	found := probed{isBefore: offset < start, isAfter: offset >= end}
-	if err == nil && !found.isBefore && !found.isAfter && (decoded.Err != nil || decoded.HighWatermark <= offset) {
+	found = probed{isBefore: offset < start, isAfter: offset >= end}
+	if err == nil && !found.isBefore && !found.isAfter && (decodeErr != nil || fetched.HighWatermark <= offset) {
 		err = kerr.OffsetNotAvailable
 	}
 	return found, cmp.Or(listErr, err)
+}
+
+// summarizing lets the process decode one probe at a time. After a start all tasks probe all their
+// partitions, which must not take more memory than reading them did.
+var summarizing sync.Mutex
+
+// summarize decodes the response to a probe, and keeps none of its records.
+func summarize(kafka *kgo.Client, fetched *kmsg.FetchResponseTopicPartition, offset int64) (probed, bool, error) {
+	summarizing.Lock()
+	defer summarizing.Unlock()
+	reader := bounded.NewReader(kafka)
+	defer reader.Close()
+	options := kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: offset}
+	decoded, _ := reader.NewFetch(1).Decode(options, fetched)
+	var found probed
+	for _, r := range decoded.Records {
+		if r.Offset == offset+found.count {
+			found.count++
+		}
+	}
+	if found.count > 0 {
+		found.checksum = checksumOf(decoded.Records[0])
+	}
+	return found, len(decoded.Records) > 0, decoded.Err
 }
 
 // fetch sends one request to the leader of a partition.

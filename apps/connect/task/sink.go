@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/state"
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/level"
@@ -26,13 +27,11 @@ import (
 
 const (
 	// flushInterval is the least time between two flushes, and idleInterval the most.
-	flushInterval = 200 * time.Millisecond
-	idleInterval  = time.Second
-	// unflushedBytesMax forces a flush, since records are kept for dead letters until then.
-	unflushedBytesMax = 32 << 20
-	fetchBytes        = 4 << 20
-	putRecordsMax     = 4096
-	layoutInterval    = 2 * time.Second
+	flushInterval  = 200 * time.Millisecond
+	idleInterval   = time.Second
+	fetchBytes     = 4 << 20
+	putRecordsMax  = 4096
+	layoutInterval = 2 * time.Second
 )
 
 // sinkRun reads a task's partitions for its sink. The task is no member of a consumer group: its
@@ -41,7 +40,7 @@ type sinkRun struct {
 	*ledger
 	sink      connect.Sink
 	consumer  *kgo.Client
-	poller    polling.Poller
+	poller    *polling.Poller
 	merges    merges
 	placement placement
 	watch     callWatch
@@ -63,6 +62,8 @@ type sinkRun struct {
 	flushed                   time.Time
 	// hasPassed is set once the sink has taken the records at which the runs before have failed.
 	hasPassed bool
+	// waitsForMemory is set while the status has memoryDetail.
+	waitsForMemory bool
 }
 
 func runSink(u *run) (err error) {
@@ -153,14 +154,16 @@ func (s *sinkRun) copy(from connect.Checkpoints) error {
 	if s.isOrdered && s.connector.Tasks > 1 {
 		s.report.setDetail("key order", "one task reads all partitions of a topic, unless key.order is false")
 	}
-	s.consumer, err = s.env.Cluster.NewKafka(kgo.ConsumePartitions(offsets), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
+	s.poller = polling.New(s.id.Connector, bounded.DecompressorOf(s.env.Cluster.Kafka))
+	options := []kgo.Opt{kgo.ConsumePartitions(offsets), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxBytes(fetchBytes),
-		kgo.FetchMaxPartitionBytes(int32(s.merges.queueBytes)), kgo.MaxConcurrentFetches(0), kgo.FetchMaxWait(wait),
-		kgo.WithHooks(&s.interruptions), polling.Option())
+		kgo.FetchMaxPartitionBytes(int32(s.merges.queueBytes)), kgo.FetchMaxWait(wait), kgo.WithHooks(&s.interruptions)}
+	s.consumer, err = s.env.Cluster.NewKafka(append(options, s.poller.Options()...)...)
 	if err != nil {
 		return err
 	}
 	defer s.consumer.Close()
+	defer s.report.setDetail(memoryDetail, "")
 	s.loadRetentions()
 	reading, stop := context.WithCancelCause(s.ctx)
 	defer stop(nil)
@@ -208,11 +211,13 @@ func (s *sinkRun) step(reading context.Context) error {
 		}
 		return s.flushed.Add(idleInterval)
 	}
+	clear(s.records) // the next poll takes them to be garbage
+	s.records = s.records[:0]
 	ctx, cancel := context.WithDeadline(reading, due())
 	interrupted := s.interruptions.Load()
 	var fetches kgo.Fetches
 	if !s.merges.hasMore {
-		fetches = s.poller.Poll(ctx, s.consumer, putRecordsMax)
+		fetches = s.poller.Poll(ctx, putRecordsMax)
 	}
 	cancel()
 	if err := s.checkAfterInterruption(fetches, interrupted); err != nil {
@@ -221,15 +226,16 @@ func (s *sinkRun) step(reading context.Context) error {
 	if err := s.put(reading, fetches); err != nil {
 		return err
 	}
-	if s.unflushedBytes >= unflushedBytesMax || !time.Now().Before(due()) {
-		return s.flush()
+	if s.mustFlush() || !time.Now().Before(due()) {
+		if err := s.flush(); err != nil {
+			return err
+		}
 	}
+	s.noteMemory()
 	return nil
 }
 
 func (s *sinkRun) put(reading context.Context, fetches kgo.Fetches) error {
-	clear(s.records)
-	s.records = s.records[:0]
 	for _, fetch := range fetches {
 		for _, topic := range fetch.Topics {
 			for i := range topic.Partitions {

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/fetch"
@@ -64,7 +65,8 @@ func Read(ctx context.Context, kafka *kgo.Client, q Request, visit func(*kgo.Rec
 	if q.Bound == nil {
 		q.Bound = context.WithCancel
 	}
-	r := reader{request: q, kafka: kafka}
+	r := reader{request: q, kafka: kafka, bounds: bounded.NewReader(kafka)}
+	defer r.bounds.Close()
 	for _, span := range q.Spans {
 		for offset := span.Start; offset < span.End; {
 			records, next, err := r.advance(ctx, span.Partition, offset)
@@ -88,6 +90,7 @@ func Read(ctx context.Context, kafka *kgo.Client, q Request, visit func(*kgo.Rec
 type reader struct {
 	request Request
 	kafka   *kgo.Client
+	bounds  *bounded.Reader
 	// topicID is from the first metadata response.
 	topicID [16]byte
 	// leaders is nil after an error.
@@ -119,7 +122,8 @@ func (r *reader) advance(ctx context.Context, partition int32, offset int64) ([]
 func isLasting(err error) bool {
 	code, isAnswer := errors.AsType[*kerr.Error](err)
 	isRefusal := isAnswer && !code.Retriable
-	return isRefusal || fault.Incurable(err) || fault.IsOneOf(err, polling.ErrDamaged, errReplaced)
+	return isRefusal || fault.Incurable(err) ||
+		fault.IsOneOf(err, polling.ErrDamaged, kgo.ErrMaxDecompress, errReplaced)
 }
 
 // fetchOnce returns records and the next offset to fetch. A lack of progress is an error.
@@ -129,7 +133,8 @@ func (r *reader) fetchOnce(ctx context.Context, partition int32, offset int64) (
 	if err != nil {
 		return nil, 0, err
 	}
-	size := cmp.Or(r.request.FetchBytes, fetchBytes)
+	bound := r.bounds.NewFetch(1)
+	size := bound.MaxBytes(cmp.Or(r.request.FetchBytes, fetchBytes))
 	q := fetch.Request{Wait: fetchWait, Partitions: []fetch.Partition{
 		{Topic: r.request.Topic, TopicID: r.topicID, Number: partition, Offset: offset, MaxBytes: size}}}
 	options := kgo.ProcessFetchPartitionOpts{Topic: r.request.Topic, Partition: partition, Offset: offset}
@@ -152,11 +157,12 @@ func (r *reader) fetchOnce(ctx context.Context, partition int32, offset int64) (
 		return nil, 0, err
 	}
 	r.hasSeenGap = fetch.HasGap(part.RecordBatches, offset)
-	decompressor, _ := r.kafka.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
-	decoded, next := kgo.ProcessFetchPartition(options, part, decompressor, nil)
+	decoded, next := bound.Decode(options, part)
 	switch count := len(decoded.Records); {
 	case decoded.Err != nil && count > 0: // the next fetch meets the error, unless the span ends first
 		return decoded.Records, decoded.Records[count-1].Offset + 1, nil
+	case errors.Is(decoded.Err, kgo.ErrMaxDecompress):
+		return nil, 0, decoded.Err
 	case decoded.Err != nil:
 		return nil, 0, fmt.Errorf("%v: %w", decoded.Err, polling.ErrDamaged)
 	case next > offset:

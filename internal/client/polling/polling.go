@@ -1,5 +1,5 @@
-// Package polling polls a consumer of franz-go so that damaged records are an error, for the SDK
-// and the commands. It is no stable API.
+// Package polling polls a consumer of franz-go within the memory limit, and so that damaged
+// records are an error. The SDK, sinks and commands share it. It is no stable API.
 //
 // franz-go counts CORRUPT_MESSAGE among the errors that pass, and repeats such a fetch for ever and
 // in silence. It can only return all of these errors, and then it makes no pauses.
@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
@@ -28,11 +29,9 @@ const (
 // ErrDamaged is the error of a partition whose next records the broker cannot read.
 var ErrDamaged = fmt.Errorf("the next records are damaged, and 'troupe doctor' names them: %w", kerr.CorruptMessage)
 
-// Option must be among those of a client that a Poller polls.
-func Option() kgo.Opt { return kgo.KeepRetryableFetchErrors() }
-
-// Poller polls one client. The zero value is ready.
+// Poller polls one client.
 type Poller struct {
+	*bounded.Consumer
 	// pause comes before the next poll.
 	pause time.Duration
 	// unknown has the latest period in which each topic's id was refused.
@@ -41,11 +40,21 @@ type Poller struct {
 
 type period struct{ first, last time.Time }
 
-// Poll is PollRecords of a client without Option, except that a partition can have ErrDamaged, and
+// New takes the arguments of [bounded.NewConsumer].
+func New(name string, decompressor kgo.Decompressor) *Poller {
+	return &Poller{Consumer: bounded.NewConsumer(name, decompressor)}
+}
+
+// Options must follow the other options of the client that p polls.
+func (p *Poller) Options() []kgo.Opt {
+	return append(p.Consumer.Options(), kgo.KeepRetryableFetchErrors())
+}
+
+// Poll is PollRecords of a client without Options, except that a partition can have ErrDamaged, and
 // that the result can be empty.
-func (p *Poller) Poll(ctx context.Context, client *kgo.Client, most int) kgo.Fetches {
+func (p *Poller) Poll(ctx context.Context, most int) kgo.Fetches {
 	delay.For(ctx, p.pause)
-	fetches := client.PollRecords(ctx, most)
+	fetches := p.Consumer.Poll(ctx, most)
 	p.filter(fetches, time.Now())
 	return fetches
 }

@@ -26,6 +26,8 @@ const (
 	Host  HolderKind = "host"
 	Topic HolderKind = "topic"
 	Group HolderKind = "group"
+	// Reader is a connector, a group of the SDK, or a command.
+	Reader HolderKind = "reader"
 )
 
 // Holder is somebody who fills a share.
