@@ -17,6 +17,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/memory"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/persistence/backup"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/objstore"
@@ -39,7 +41,7 @@ type CreateOptions struct {
 	Topics []string
 	// BytesPerSecond limits how fast records are read; 0: no limit.
 	BytesPerSecond int64
-	// Parallel is the number of partitions that are copied at once; 0: 8.
+	// Parallel is the number of partitions that are copied at once; 0: [DefaultParallel].
 	Parallel int
 	// ObjectBytes is the size from which on an object takes no more records; 0: 16 MiB.
 	ObjectBytes int
@@ -103,9 +105,15 @@ type creation struct {
 	progress Progress
 }
 
+// DefaultParallel returns 8, or as many partitions as the memory limit allows.
+func DefaultParallel() int {
+	const partitionBytes = 40 << 20
+	return int(shares.BackupCopies.Of(memory.Limit()) / partitionBytes)
+}
+
 // Create makes a backup of a running cluster. After an error, the next call continues it.
 func Create(ctx context.Context, client *kgo.Client, store logview.Store, o CreateOptions) (Created, error) {
-	o.Parallel = cmp.Or(o.Parallel, 8)
+	o.Parallel = cmp.Or(o.Parallel, DefaultParallel())
 	o.ObjectBytes = cmp.Or(o.ObjectBytes, 16<<20)
 	o.Patience = cmp.Or(o.Patience, defaultPatience)
 	o.DraftInterval = cmp.Or(o.DraftInterval, 10*time.Second)

@@ -59,7 +59,7 @@ type RestoreOptions struct {
 	// AllowExpiry lets retention delete old records at once, instead of after a pause.
 	AllowExpiry bool
 	DryRun      bool
-	// Parallel is the number of partitions that are copied at once; 0: 8.
+	// Parallel is the number of partitions that are copied at once; 0: [DefaultParallel].
 	Parallel int
 	// Patience is how long the cluster or the store may fail a request; 0: 2 minutes.
 	Patience time.Duration
@@ -134,7 +134,7 @@ type restoration struct {
 // Users, rules, quotas and settings come before the first topic. So no topic is open without its
 // rules. A run after the last topic is refused.
 func Restore(ctx context.Context, client *kgo.Client, store logview.Store, o RestoreOptions) (Restored, error) {
-	o.Parallel = cmp.Or(o.Parallel, 8)
+	o.Parallel = cmp.Or(o.Parallel, DefaultParallel())
 	o.Patience = cmp.Or(o.Patience, defaultPatience)
 	r := &restoration{RestoreOptions: o, client: client, store: newRetrying(ctx, store, o.Patience),
 		result: Restored{DryRun: o.DryRun, Topics: []RestoredTopic{}, Counts: map[Part]int{}}}

@@ -4,10 +4,9 @@ import "time"
 
 const (
 	// The lanes of a copier together fetch what linkRate carries in a round trip, and between
-	// nearBytes and distantBytes. A lane has one fetch in flight, and two responses in memory.
-	linkRate     = 600 << 20
-	nearBytes    = 8 << 20
-	distantBytes = 36 << 20
+	// nearBytes and half of their share. A lane has one fetch in flight, and two responses in memory.
+	linkRate  = 600 << 20
+	nearBytes = 8 << 20
 	// laneBytesMin is the size of a lane's first fetch, and of each over a slow link.
 	laneBytesMin = 1 << 20
 	laneBytesMax = 24 << 20
@@ -25,9 +24,9 @@ type fetchSize struct {
 	filled int
 }
 
-// next returns the size of a fetch, while the copier has so many lanes.
-func (s *fetchSize) next(lanes int) int {
-	all := min(max(int(s.roundTrip.Seconds()*linkRate), nearBytes), distantBytes)
+// next returns the size of a fetch, while the copier has so many lanes and bytes of memory.
+func (s *fetchSize) next(lanes int, share int64) int {
+	all := min(max(int(s.roundTrip.Seconds()*linkRate), nearBytes), int(share/2))
 	s.bytes = max(min(s.bytes, all/lanes, laneBytesMax), laneBytesMin)
 	return s.bytes
 }

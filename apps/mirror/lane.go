@@ -9,6 +9,8 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fetch"
+	"github.com/troupe-broker/troupe/internal/memory"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/transport/kafka/mirroring"
 )
 
@@ -83,7 +85,7 @@ func (l *lane) nextFetch() ([]attempt, fetch.Request) {
 	defer l.mu.Unlock()
 	attempts := l.ready()
 	slices.SortStableFunc(attempts, func(a, b attempt) int { return a.servedAt.Compare(b.servedAt) })
-	limit := l.size.next(l.laneCount())
+	limit := l.size.next(l.laneCount(), shares.MirrorFetches.Of(memory.Limit()))
 	if l.BytesPerSecond > 0 {
 		limit = min(limit, int(l.rate()/4)/(1+l.branches)+1)
 	}

@@ -20,8 +20,6 @@ import (
 )
 
 const (
-	// readerSlots is how many fetches hold a broker's response at a time.
-	readerSlots = 8
 	// batchBytesMax limits a broker's response, and a batch after decompression.
 	batchBytesMax = 32 << 20
 	// WaitMax is the longest timeout of a fetch.

@@ -3,17 +3,18 @@ package proxy
 import (
 	"context"
 	"os"
-	"runtime/debug"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/memory"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 )
 
 const (
-	// memoryBytes is the budget for the bodies, records and responses of all requests.
-	memoryBytes = 256 << 20
+	// limitMax is the memory limit at which the proxy's shares are largest.
+	limitMax = 768 << 20
 	// leaseStep is the least that a request takes from the budget.
 	leaseStep = 64 << 10
 	// memoryWait is how long a request waits for memory. The limit also ends a deadlock of requests
@@ -21,23 +22,29 @@ const (
 	memoryWait = 3 * time.Second
 )
 
-// ballast delays garbage collections. It is never touched, so it takes no physical memory.
-//
-//lint:ignore U1000 it only has to exist
-var ballast []byte
-
 // TuneCollector sets the garbage collector of a proxy's process, unless the environment does. The
 // heap is usually so small that Go would collect it after every few requests.
 func TuneCollector() {
-	if os.Getenv("GOGC")+os.Getenv("GOMEMLIMIT") == "" {
-		ballast = make([]byte, 48<<20)
-		debug.SetMemoryLimit(3 * memoryBytes)
+	memory.AddBallast()
+	if os.Getenv("GOGC") == "" {
+		memory.SetLimit(min(memory.Limit(), limitMax))
 	}
+}
+
+// budget has the memory for the bodies, records and responses of all requests.
+type budget struct {
+	*semaphore.Weighted
+	bytes int
+}
+
+func newBudget(limit int64) *budget {
+	bytes := shares.ProxyRequests.Of(limit)
+	return &budget{semaphore.NewWeighted(bytes), int(bytes)}
 }
 
 // lease is one request's part of the budget. It grows with what the request really sends.
 type lease struct {
-	from        *semaphore.Weighted
+	from        *budget
 	held, spent int
 }
 
@@ -48,8 +55,8 @@ func (l *lease) spend(size int) error {
 		return nil
 	}
 	more := max(l.spent-l.held, leaseStep)
-	if l.held+more > memoryBytes {
-		return problemf(codeTooLarge, "the request needs more than %s of memory", text.Bytes(memoryBytes))
+	if l.held+more > l.from.bytes {
+		return problemf(codeTooLarge, "the request needs more than %s of memory", text.Bytes(int64(l.from.bytes)))
 	}
 	if !l.from.TryAcquire(int64(more)) {
 		ctx, cancel := context.WithTimeout(context.Background(), memoryWait)

@@ -13,10 +13,10 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/troupe-broker/troupe/apps/callers"
 	"github.com/troupe-broker/troupe/internal/client/metric"
+	"github.com/troupe-broker/troupe/internal/memory"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/transport/audit"
 )
 
@@ -57,7 +57,7 @@ type Proxy struct {
 	gate    gate
 	monitor monitor
 	hold    func(*http.Request) (release func())
-	memory  *semaphore.Weighted
+	memory  *budget
 	// stopping ends when Stop is called. Each request holds serving for reading.
 	stopping context.Context
 	stop     context.CancelFunc
@@ -82,11 +82,13 @@ func New(o Options) (*Proxy, error) {
 		return nil, err
 	}
 	mux := http.NewServeMux()
-	p := &Proxy{Handler: mux, hold: o.Hold, memory: semaphore.NewWeighted(memoryBytes),
+	p := &Proxy{Handler: mux, hold: o.Hold, memory: newBudget(memory.Limit()),
 		gate: gate{options: o, slots: callers.NewSlots(loginSlots)}}
 	p.stopping, p.stop = context.WithCancel(context.Background())
 	p.monitor = monitor{brokers: o.Brokers, clients: p.gate.pool.Len, stopping: p.stopping, counts: metric.Samples{}}
-	reader := fetcher{slots: callers.NewSlots(readerSlots), stopping: p.stopping}
+	// Each slot holds a broker's response.
+	slots := int(shares.ProxyFetches.Of(memory.Limit()) / batchBytesMax)
+	reader := fetcher{slots: callers.NewSlots(slots), stopping: p.stopping}
 	fetches, others := callers.NewSlots(requestSlots), callers.NewSlots(requestSlots)
 
 	const topic, partition = "/topics/{topic}", "/topics/{topic}/partitions/{partition}"

@@ -141,7 +141,8 @@ With --topic the backup is partial. It contains these topics with their groups' 
 	c.Flags().BoolVar(&o.Full, "full", false, "copy all records instead of making an incremental backup")
 	c.Flags().StringSliceVar(&o.Topics, "topic", nil, "back up only the topics and streams with this `name`, where * is a wildcard; repeatable")
 	c.Flags().StringVar(&throttle, "throttle", "", "maximum `size` to read per second, such as 20MiB; unlimited by default")
-	c.Flags().IntVar(&o.Parallel, "parallel", 8, "number of partitions to copy in parallel; each uses about 40 MiB of memory")
+	c.Flags().IntVar(&o.Parallel, "parallel", backups.DefaultParallel(),
+		"number of partitions to copy in parallel; each uses about 40 MiB of memory")
 	return c
 }
 

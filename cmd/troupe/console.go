@@ -14,6 +14,8 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/console"
 	"github.com/troupe-broker/troupe/apps/console/config"
+	"github.com/troupe-broker/troupe/internal/memory"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/transport/audit"
 	"github.com/troupe-broker/troupe/transport/http"
 )
@@ -91,6 +93,7 @@ There are three ways to log in:
 
 func (f *consoleFlags) run(c *cobra.Command) error {
 	log := slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))
+	memory.WarnOfShortfall(log, "a console", shares.ConsoleNeeds)
 	security := http.Security{Connections: consoleConnections, Audit: audit.New(log)}
 	defer security.Audit.Flush()
 	if err := f.readConfig(c); err != nil {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"log/slog"
 	"maps"
 	"net"
 	"net/http"
@@ -13,6 +14,8 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/kubernetes"
 	"github.com/troupe-broker/troupe/apps/kubernetes/api"
+	"github.com/troupe-broker/troupe/internal/memory"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/sdk"
 )
 
@@ -44,6 +47,7 @@ and remove them afterwards. The StatefulSet must have the update strategy OnDele
 			if err != nil {
 				return err
 			}
+			memory.WarnOfShortfall(slog.Default(), "the operator", shares.OperatorNeeds)
 			operator := &kubernetes.Operator{API: client, Name: args[0], Release: release, NewClient: b.newClient, Report: statusLines(c)}
 			operator.Restore = restore
 			operator.Recovery = recovery

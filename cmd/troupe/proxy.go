@@ -15,6 +15,8 @@ import (
 	"github.com/troupe-broker/troupe/apps/console"
 	"github.com/troupe-broker/troupe/apps/proxy"
 	"github.com/troupe-broker/troupe/internal/format/when"
+	"github.com/troupe-broker/troupe/internal/memory"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/transport/audit"
 	"github.com/troupe-broker/troupe/transport/http"
 )
@@ -61,6 +63,7 @@ By default only this machine is served. For others, set --listen and --hosts. Wi
 
 func (f *proxyFlags) run(c *cobra.Command) error {
 	log := slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))
+	memory.WarnOfShortfall(log, "a proxy", shares.ProxyNeeds)
 	security := http.Security{Connections: proxy.Connections, Audit: audit.New(log)}
 	defer security.Audit.Flush()
 	brokers, err := f.cluster.forCallers(callers.Config{Registry: withHost(f.registry), RegistryLogin: f.registryLogin,

@@ -64,7 +64,8 @@ remote.storage.url. An interrupted restore continues when the command runs again
 	c.Flags().BoolVar(&f.AddAccess, "add-access", false, "restore missing users and ACLs even after an earlier run, such as one with --topic")
 	c.Flags().BoolVar(&f.AllowExpiry, "allow-expiry", false, "let retention delete old records at once, without its pause")
 	c.Flags().BoolVar(&f.DryRun, "dry-run", false, "only check the restore, read the records that it would copy, and show what it would do")
-	c.Flags().IntVar(&f.Parallel, "parallel", 8, "number of partitions to copy in parallel; each uses about 20 MiB of memory")
+	c.Flags().IntVar(&f.Parallel, "parallel", backups.DefaultParallel(),
+		"number of partitions to copy in parallel; each uses about 20 MiB of memory")
 	return c
 }
 

@@ -7,6 +7,7 @@ package memory
 
 import (
 	"fmt"
+	"log/slog"
 	"math"
 	"os"
 	"runtime/debug"
@@ -45,6 +46,13 @@ func SetLimit(bytes int64) {
 
 // Shortfall returns a warning if less is available than a program needs; otherwise nothing.
 func Shortfall(program string, needed int64) string { return shortfall(program, needed, Available()) }
+
+// WarnOfShortfall logs the warning of Shortfall, if there is one.
+func WarnOfShortfall(log *slog.Logger, program string, needed int64) {
+	if warning := Shortfall(program, needed); warning != "" {
+		log.Warn(warning)
+	}
+}
 
 func shortfall(program string, needed, has int64) string {
 	if has >= needed {

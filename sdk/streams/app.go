@@ -16,6 +16,8 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/internal/client/tracing"
+	"github.com/troupe-broker/troupe/internal/memory"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/disk"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/graph"
@@ -32,7 +34,7 @@ type Config struct {
 	// InMemory keeps the stores in memory, without a limit. Each start restores them.
 	InMemory bool
 	// Memory is the number of bytes for all stores, uncommitted results and fetched records, by
-	// default 256 MiB.
+	// default 256 MiB, or half of the process's memory limit if that is less.
 	Memory int64
 	// CommitInterval is how long results wait for their transaction, by default 100 ms.
 	CommitInterval time.Duration
@@ -74,7 +76,7 @@ const memoryMin = 8 << 20
 // complete returns the settings with their defaults, or the reason why they cannot work.
 func (c Config) complete(plan *graph.Plan) (Config, error) {
 	c.Dir = cmp.Or(c.Dir, filepath.Join("troupe-streams", plan.App))
-	c.Memory = cmp.Or(c.Memory, 256<<20)
+	c.Memory = cmp.Or(c.Memory, shares.StreamApp.Of(memory.Limit()))
 	c.CommitInterval = cmp.Or(c.CommitInterval, 100*time.Millisecond)
 	c.SessionTimeout = cmp.Or(c.SessionTimeout, 6*time.Second)
 	c.DeadLetters = cmp.Or(c.DeadLetters, plan.App+".dead-letters")

@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/apps/connect/rest"
+	"github.com/troupe-broker/troupe/internal/memory"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 )
 
@@ -70,6 +72,7 @@ func (w *workerFlags) run(c *cobra.Command, args []string) error {
 	for _, note := range file.notes {
 		w.options.Log.Warn("a worker property has no effect", "name", note.name, "reason", note.reason)
 	}
+	memory.WarnOfShortfall(w.options.Log, "a worker", shares.WorkerNeeds)
 	ctx := w.program.StopOnSignal(c)
 	err := w.serve(ctx, c, file.client)
 	if ctx.Err() != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -40,6 +41,7 @@ type Sink struct {
 	// filling takes the next changes. While result is not nil, another goroutine applies running,
 	// and has the connection.
 	filling, running batch
+	room             bounded.Buffer
 	result           chan error
 	cancel           context.CancelFunc
 
@@ -77,7 +79,8 @@ func (all Dialects) open(ctx context.Context, t *connect.SinkTask) (connect.Sink
 		return nil, err
 	}
 	return &Sink{task: t, options: o, db: db, offsets: offsets, destinations: map[Origin]*destination{},
-		tables: map[TableName]*Table{}, applied: map[connect.Partition]mark{}, Counts: map[string]int64{}}, nil
+		tables: map[TableName]*Table{}, applied: map[connect.Partition]mark{}, Counts: map[string]int64{},
+		room: bounded.NewBuffer(ctx, 2*batchBytesMax, false)}, nil
 }
 
 // Put implements [connect.Sink].
@@ -86,6 +89,7 @@ func (s *Sink) Put(ctx context.Context, records []connect.Record) error {
 		s.admitted = map[use]bool{}
 		s.admittedAt = time.Now()
 	}
+	batchBytes := s.room.Bytes() / 2 // one batch fills while another runs
 	for i := range records {
 		record := &records[i]
 		if record.Offset < s.offsets.stored[record.From] {
@@ -98,7 +102,7 @@ func (s *Sink) Put(ctx context.Context, records []connect.Record) error {
 				err = s.reject(ctx, record, bad.Reason)
 			}
 		}
-		if err == nil && (len(s.filling.changes) >= s.options.batchRows || len(s.filling.lines) >= batchBytesMax) {
+		if err == nil && (len(s.filling.changes) >= s.options.batchRows || len(s.filling.lines) >= batchBytes) {
 			err = s.send(ctx)
 		}
 		if err != nil {

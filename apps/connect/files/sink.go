@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/convert"
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -21,6 +22,7 @@ const writeBytes = 4 << 20
 type sink struct {
 	*connect.SinkTask
 	lines
+	room    bounded.Buffer
 	name    string
 	journal *journal
 	file    *os.File
@@ -79,7 +81,8 @@ func (l *lines) reset() {
 
 func openSink(ctx context.Context, t *connect.SinkTask) (connect.Sink, error) {
 	empty := lines{writesStructText: t.Config.Text("struct.format") == "java"}
-	s := &sink{SinkTask: t, lines: empty, name: t.Config.Text("file")}
+	s := &sink{SinkTask: t, lines: empty, name: t.Config.Text("file"),
+		room: bounded.NewBuffer(ctx, writeBytes, false)}
 	if s.name == "" {
 		return &printer{lines: empty, task: t, out: os.Stdout}, nil
 	}
@@ -166,7 +169,7 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 		}
 		s.dropRepeated(&records[i], start)
 	}
-	if len(s.buffer) < writeBytes {
+	if len(s.buffer) < s.room.Bytes() {
 		return nil
 	}
 	return s.write()

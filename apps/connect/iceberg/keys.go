@@ -86,7 +86,7 @@ func (t *target) isOutdated(c *change) (bool, error) {
 	}
 	if t.order.index == nil {
 		t.order.index = keyindex.New(keyindex.Options{Directories: s.task.Directories,
-			MemoryBytes: max(s.options.bufferBytes/4/max(len(s.names), len(s.task.Partitions)), 1<<20)})
+			MemoryBytes: max(s.buffer.Bytes()/4/max(len(s.names), len(s.task.Partitions)), 1<<20)})
 	}
 	key := t.shape.key
 	if !c.writesRow() {

@@ -45,7 +45,6 @@ type options struct {
 	// upserts and truncates are "true", "false", or empty if the records decide.
 	upserts, truncates string
 	writeProperties    map[string]string
-	bufferBytes        int
 }
 
 func newOptions(c connect.Config) (*options, error) {
@@ -54,7 +53,7 @@ func newOptions(c connect.Config) (*options, error) {
 		routePath: split(c.Text(routeSetting), "."), operationPath: split(c.Text(operationSetting), "."),
 		isDynamic: c.Bool(dynamicSetting), creates: c.Bool(createSetting), evolves: c.Bool(evolveSetting),
 		readsEvents: c.Bool(eventsSetting), upserts: c.Text(upsertSetting), truncates: c.Text(truncateSetting),
-		writeProperties: c.Below(writePrefix), bufferBytes: int(c.Int(bufferSetting)), transformed: readTransforms(c)}
+		writeProperties: c.Below(writePrefix), transformed: readTransforms(c)}
 	o.readsEvents = o.readsEvents && (o.upserts != "false" || c.Has(eventsSetting))
 	o.movesRows = c.Text(moveSetting) == "true"
 	o.reportsShared = c.Text(moveSetting) == "" && o.routePath != nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/catalog"
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -26,16 +27,22 @@ type session struct {
 	// workers and run are those of each new [mark].
 	workers, run string
 	status       status
+	buffer       bounded.Buffer
 }
 
-func newSession(t *connect.SinkTask) (*session, error) {
+// newBuffer returns the size of the changes that a task keeps in memory, until ctx ends.
+func newBuffer(ctx context.Context, c connect.Config) bounded.Buffer {
+	return bounded.NewBuffer(ctx, c.Int(bufferSetting), c.Has(bufferSetting))
+}
+
+func newSession(ctx context.Context, t *connect.SinkTask) (*session, error) {
 	o, err := newOptions(t.Config)
 	if err := cmp.Or(err, o.checkTopics(t.Partitions)); err != nil {
 		return nil, err
 	}
 	o.isHeld = !t.HasLevel(level.Release050 + 1)
 	s := &session{task: t, options: o, places: places{}, workers: workersOf(t), run: rand.Text()[:10],
-		status: status{task: t}, names: map[string]string{}}
+		status: status{task: t}, names: map[string]string{}, buffer: newBuffer(ctx, t.Config)}
 	if o.behavior.dropsUnknownFields && !o.evolves {
 		o.rules.Drop = s.status.noteDropped
 	}

@@ -51,7 +51,7 @@ func (s *schedule) isDue(now time.Time) bool {
 }
 
 func open(ctx context.Context, t *connect.SinkTask) (connect.Sink, error) {
-	shared, err := newSession(t)
+	shared, err := newSession(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -110,6 +110,7 @@ func (s *sink) resume(ctx context.Context) error {
 
 func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 	s.schedule.isBusy = true
+	bufferBytes := s.session.buffer.Bytes()
 	for i := range records {
 		r := &records[i]
 		at := s.session.places[r.From]
@@ -121,7 +122,7 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 			return err
 		}
 		at.read = r.Offset + 1
-		if s.bytes > s.session.options.bufferBytes || len(s.targets) > tablesMax {
+		if s.bytes > bufferBytes || len(s.targets) > tablesMax {
 			if err := s.freeMemory(ctx); err != nil {
 				return err
 			}
@@ -199,7 +200,7 @@ func (s *sink) freeMemory(ctx context.Context) (err error) {
 			writers = append(writers, t.writer)
 		}
 	}
-	limit := s.session.options.bufferBytes / 4 * 3
+	limit := s.session.buffer.Bytes() / 4 * 3
 	s.bytes, err = delta.Shrink(ctx, writers, limit)
 	if err != nil || (s.bytes <= limit && len(s.targets) <= tablesMax) {
 		return err

@@ -65,6 +65,7 @@ func newSyncSession(ctx context.Context, t *connect.SinkTask) (*session, error) 
 	if err := errors.Join(err, checkSync(t.Config)); err != nil {
 		return nil, err
 	}
+	buffer := newBuffer(ctx, t.Config)
 	c, err := catalog.Open(&t.Task)
 	if err != nil {
 		return nil, err
@@ -72,7 +73,7 @@ func newSyncSession(ctx context.Context, t *connect.SinkTask) (*session, error) 
 	if err := c.Check(ctx); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
-	return &session{task: t, options: o, catalog: c, status: status{task: t}}, nil
+	return &session{task: t, options: o, catalog: c, status: status{task: t}, buffer: buffer}, nil
 }
 
 func (s *session) syncOptions() synced.Options {
@@ -84,7 +85,7 @@ func (s *session) syncOptions() synced.Options {
 		properties[writerProperty] = s.task.Name
 	}
 	return synced.Options{
-		Options: delta.Options{Retry: s.retry, Directories: s.task.Directories, BufferBytes: s.options.bufferBytes,
+		Options: delta.Options{Retry: s.retry, Directories: s.task.Directories, BufferBytes: s.buffer.Bytes(),
 			Tables: max(len(s.task.Partitions), 1)},
 		Namespace:         config.Text(namespaceSetting),
 		Warehouse:         config.Text(fileio.Prefix + "warehouse"),

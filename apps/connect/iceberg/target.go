@@ -78,7 +78,7 @@ func (t *target) load(ctx context.Context) error {
 	}
 	s.names[t.table.Metadata().UUID] = t.name
 	t.writer = delta.NewWriter(t.table, delta.Options{Retry: s.retry, Directories: s.task.Directories,
-		BufferBytes: s.options.bufferBytes, Tables: max(len(s.options.tables), len(s.task.Partitions))})
+		BufferBytes: s.buffer.Bytes(), Tables: max(len(s.options.tables), len(s.task.Partitions))})
 	if err := cmp.Or(t.repeatWidening(ctx), t.bind()); err != nil {
 		return err
 	}
@@ -276,7 +276,7 @@ func (t *target) maintain(ctx context.Context, interval time.Duration) error {
 		return nil
 	}
 	if t.maintainer == nil {
-		t.maintainer = maintain.New(maintain.Options{MemoryBytes: int64(s.options.bufferBytes),
+		t.maintainer = maintain.New(maintain.Options{MemoryBytes: int64(s.buffer.Bytes()),
 			IsForeign: t.origin() != originSink, Writers: s.task.Count})
 	}
 	hasMore, err := t.maintainer.Run(ctx, t.table)

@@ -32,6 +32,7 @@ func (v service) openLatestSink(t *connect.SinkTask, options sinkOptions) (conne
 func (s *latestSink) Close() error { return s.store.Close() }
 
 func (s *latestSink) Put(ctx context.Context, records []connect.Record) (err error) {
+	s.bufferBytes = s.buffer.Bytes()
 	for i := 0; i < len(records) && err == nil; i++ {
 		if fault := s.add(&records[i]); fault != nil {
 			err = s.task.Reject(ctx, &records[i], fault)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/objects/store"
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -37,6 +38,7 @@ func (v service) openSink(ctx context.Context, t *connect.SinkTask) (connect.Sin
 	if err != nil {
 		return nil, err
 	}
+	options.buffer = bounded.NewBuffer(ctx, int64(options.bufferBytes), t.Config.Has("buffer.bytes"))
 	if options.keepsLatest {
 		return v.openLatestSink(t, options)
 	}
@@ -62,6 +64,7 @@ func (v service) openSink(ctx context.Context, t *connect.SinkTask) (connect.Sin
 func (s *sink) Close() error { return s.store.Close() }
 
 func (s *sink) Put(ctx context.Context, records []connect.Record) error {
+	s.bufferBytes = s.buffer.Bytes()
 	now := time.Now()
 	var p *partition
 	for i := range records {

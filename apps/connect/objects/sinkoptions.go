@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/objects/format"
 	"github.com/troupe-broker/troupe/apps/connect/objects/store"
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -81,7 +82,9 @@ type sinkOptions struct {
 	zone *time.Location
 	// rotatesOnDirectory and rotatesOnSchema let such a change end all open objects of a partition.
 	rotatesOnDirectory, rotatesOnSchema bool
-	bufferBytes                         int
+	// bufferBytes is the size of buffer as of the last Put.
+	bufferBytes int
+	buffer      bounded.Buffer
 	// onNull is ignore, fail or write. With reportsNull, an ignored tombstone is a dead letter.
 	onNull      string
 	reportsNull bool

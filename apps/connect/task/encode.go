@@ -29,7 +29,9 @@ type encoded struct {
 	// spans are those of the traced records. They end with the commit.
 	spans []trace.Span
 	// bytes is about the memory of both.
-	bytes     int
+	bytes int
+	// weight is the batch's share of the queue. A batch that is larger than the queue passes alone.
+	weight    int64
 	skipped   int
 	isAwaited bool
 	done      func(skipped int, err error)
@@ -38,9 +40,6 @@ type encoded struct {
 	// omit is [connect.Batch.Omit].
 	omit omitter
 }
-
-// weight is the batch's share of the queue. A batch that is larger than the queue passes alone.
-func (b *encoded) weight() int64 { return int64(min(b.bytes, queueBytes)) }
 
 func (b *encoded) finish(err error) {
 	tracing.End(err, b.spans...)

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/txn"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -21,8 +22,8 @@ const (
 	// queueBytes bounds the batches between the source and their commit, and queueLength their number.
 	queueBytes  = 16 << 20
 	queueLength = 4096
-	// transactionBytes ends a transaction, so that the next one fills while it commits.
-	transactionBytes = queueBytes / 2
+	// transactionWeight ends a transaction, so that the next one fills while it commits.
+	transactionWeight = queueBytes / 2
 	// transactionTime is how long a transaction takes further batches.
 	transactionTime = 50 * time.Millisecond
 )
@@ -37,6 +38,8 @@ type sourceRun struct {
 	source connect.Source
 	queue  chan *encoded
 	room   *semaphore.Weighted
+	// buffer is below queueBytes while the worker is short of memory. Batches then weigh more.
+	buffer bounded.Buffer
 	// receipts belongs to the goroutine that commits.
 	receipts *receipts
 	// refusedTopic is set by that goroutine if a record that the brokers refuse fails the run.
@@ -54,7 +57,8 @@ func runSource(u *run) error {
 	if err != nil {
 		return err
 	}
-	s := &sourceRun{run: u, queue: make(chan *encoded, queueLength), room: semaphore.NewWeighted(queueBytes)}
+	s := &sourceRun{run: u, queue: make(chan *encoded, queueLength), room: semaphore.NewWeighted(queueBytes),
+		buffer: bounded.NewBuffer(u.work, queueBytes, false)}
 	s.receipts, err = openReceipts(u, len(offsets) > 0)
 	if err != nil {
 		return err
@@ -111,7 +115,8 @@ func (s *sourceRun) poll(ctx context.Context) error {
 		}
 		b, err := encoder.encode(ctx, batch)
 		if err == nil {
-			err = s.room.Acquire(ctx, b.weight())
+			b.weight = min(int64(b.bytes)*queueBytes/int64(s.buffer.Bytes()), queueBytes)
+			err = s.room.Acquire(ctx, b.weight)
 		}
 		if err != nil {
 			b.finish(err)
@@ -140,7 +145,7 @@ func (s *sourceRun) commitAll() error {
 				s.report.count(len(b.records), b.skipped)
 			}
 			b.finish(err)
-			s.room.Release(b.weight())
+			s.room.Release(b.weight)
 		}
 		if err != nil {
 			return err
@@ -157,12 +162,12 @@ func (s *sourceRun) commit(first *encoded) (batches []*encoded, err error) {
 		end := time.NewTimer(transactionTime)
 		defer end.Stop()
 		offsets := map[string]*kgo.Record{}
-		bytes, isAwaited := 0, false
-		for b := first; b != nil; b = s.next(end.C, isAwaited, bytes) {
+		weight, isAwaited := int64(0), false
+		for b := first; b != nil; b = s.next(end.C, isAwaited, weight) {
 			if b != first {
 				batches = append(batches, b)
 			}
-			bytes += b.bytes
+			weight += b.weight
 			isProgress = isProgress || slices.ContainsFunc(b.records, s.showsProgress)
 			isAwaited = isAwaited || b.isAwaited
 			for i := range b.records {
@@ -191,8 +196,9 @@ func (s *sourceRun) showsProgress(r kgo.Record) bool {
 }
 
 // next returns a further batch for the transaction, or nil.
-func (s *sourceRun) next(end <-chan time.Time, isAwaited bool, bytes int) *encoded {
-	if bytes >= transactionBytes || isAwaited && len(s.queue) == 0 {
+func (s *sourceRun) next(end <-chan time.Time, isAwaited bool, weight int64) *encoded {
+	isHurried := isAwaited && len(s.queue) == 0
+	if isHurried || weight >= transactionWeight {
 		return nil
 	}
 	select {

@@ -41,7 +41,8 @@ func TestTheManualHasTheTables(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := string(content)
-	for name, rows := range map[string]string{"kept": table(Node, false), "in transit": table(Node, true)} {
+	for name, rows := range map[string]string{"kept": table(Node, false), "in transit": table(Node, true),
+		"clients": table(Clients, false)} {
 		begin := "<!-- go test ./internal/memory/shares -update writes the table: " + name + " -->\n\n"
 		before, rest, found := strings.Cut(page, begin)
 		_, after, ends := strings.Cut(rest, "|\n\n")

@@ -27,6 +27,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/format/when"
+	"github.com/troupe-broker/troupe/internal/memory"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -36,6 +37,7 @@ import (
 // client.properties file, which --bootstrap can name. Records are traced if the program has called
 // otel.SetTracerProvider.
 func Main(connectors ...*connect.Connector) {
+	memory.SetLimit(memory.Limit())
 	p := cli.Program{Name: filepath.Base(os.Args[0]), Version: version, Connectors: func() []*connect.Connector { return connectors },
 		Brokers: brokers, Traces: func(*cobra.Command) cli.StartTraces { return globalTraces }, StopOnSignal: stopOnSignal}
 	hasBegun := false

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/client/fetch"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -85,7 +86,11 @@ func (r *Record) Size() int { return len(r.Key) + len(r.Value) + r.HeaderBytes()
 // Time returns the timestamp.
 func (r *Record) Time() time.Time { return time.UnixMilli(r.Timestamp).UTC() }
 
-var errTooLarge = errors.New("the batch is larger than the console's limit of 128 MiB")
+var errTooLarge = errors.New("the batch is larger than the console's limit")
+
+func (l *Limits) tooLarge() error {
+	return fmt.Errorf("%w of %s", errTooLarge, text.Bytes(int64(l.largeBytesMax)))
+}
 
 // unreadMax limits Topic.Unread.
 const unreadMax = 10
@@ -183,11 +188,11 @@ func (b *batches) decompress(batch record.Batch) ([]byte, error) {
 	}
 	limit := usualBytesMax
 	if b.span.large {
-		limit = BatchBytesMax
+		limit = b.topic.limits.largeBytesMax
 	}
 	plain, err := batch.DecompressRecords(*b.buffer, limit)
 	if errors.Is(err, record.ErrTooLarge) {
-		return nil, errTooLarge
+		return nil, b.topic.limits.tooLarge()
 	}
 	if err == nil && batch.Attributes().Codec() != 0 {
 		*b.buffer = plain[:0]

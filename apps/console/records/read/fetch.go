@@ -119,7 +119,7 @@ func (t *Topic) fetchFailed(ctx context.Context, s *span, err error) error {
 		s.large = true
 		return nil
 	case isTooLarge:
-		s.Err = fmt.Errorf("offset %d: %w", s.next, errTooLarge)
+		s.Err = fmt.Errorf("offset %d: %w", s.next, t.limits.tooLarge())
 		return nil
 	}
 	s.fail(nodeError(s.Leader, err))

@@ -14,15 +14,16 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/troupe-broker/troupe/internal/memory"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 )
 
 const (
 	// fetchBytes is the size of the response that a fetch asks for.
 	fetchBytes = 4 << 20
-	// usualBytesMax limits a response, and a batch after decompression. BatchBytesMax is the limit for
-	// the one reader at a time that needs more.
+	// usualBytesMax limits a response, and a batch after decompression.
 	usualBytesMax = 12 << 20
-	BatchBytesMax = 128 << 20
 
 	// timeSlice is how long a reader works before it lets others have their turn.
 	timeSlice = 200 * time.Millisecond
@@ -51,6 +52,8 @@ type Limits struct {
 	gates [resources]chan struct{}
 	// waiting counts the readers that wait for each.
 	waiting [resources]atomic.Int32
+	// largeBytesMax replaces usualBytesMax for the one reader at a time that needs more.
+	largeBytesMax int
 
 	mu      sync.Mutex
 	readers int
@@ -77,7 +80,9 @@ type user struct {
 // NewLimits returns limits that leave half of the cores to the rest of the process.
 func NewLimits() *Limits {
 	cores := min(max(runtime.GOMAXPROCS(0)/2, 1), 4)
-	return &Limits{gates: newSlots(4, 1, cores), users: map[string]*user{}}
+	usual := int(shares.ConsoleFetches.Of(memory.Limit()) / (2 * usualBytesMax))
+	return &Limits{gates: newSlots(usual, 1, cores), users: map[string]*user{},
+		largeBytesMax: int(shares.ConsoleBatch.Of(memory.Limit()))}
 }
 
 func newSlots(usual, large, cores int) [resources]chan struct{} {

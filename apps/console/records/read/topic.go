@@ -120,7 +120,7 @@ func (t *Topic) broker(node int32, large bool) (*kgo.Broker, error) {
 	if t.clients[c] == nil {
 		limit := int32(usualBytesMax)
 		if large {
-			limit = BatchBytesMax
+			limit = int32(t.limits.largeBytesMax)
 		}
 		client, err := kgo.NewClient(slices.Concat(t.Kafka.Opts(), []kgo.Opt{kgo.SeedBrokers(c.address), kgo.DisableClientMetrics(),
 			kgo.FetchMaxBytes(fetchBytes), kgo.BrokerMaxReadBytes(limit)})...)
