@@ -22,8 +22,9 @@ import (
 	"github.com/troupe-broker/troupe/tests/wait"
 )
 
-// The programs get the limit that they would set in a container of this size.
-const containerMiB, limit = 128, "GOMEMLIMIT=96MiB"
+// The programs get the limit that they would set in a container of this size. It is so small that
+// the garbage of a short backlog reaches it: below the limit, a peak depends on the collector.
+const containerMiB, limit = 86, "GOMEMLIMIT=64MiB"
 
 // fill writes JSON that zstd shrinks to a hundredth, and returns the size of its lines.
 func fill(t *testing.T, b *broker.Broker, topic string, count int) (bytes int64) {
@@ -107,7 +108,7 @@ func copyWithFourSinks(t *testing.T, b *broker.Broker, topic string, count int) 
 			return err == nil && info.Size() == bytes
 		})
 	}
-	share := fmt.Sprintf("troupe_connect_readers_max_bytes{} %d\n", 96<<20/8)
+	share := fmt.Sprintf("troupe_connect_readers_max_bytes{} %d\n", 64<<20/8)
 	if metrics := request(t, "GET", url+"/metrics", ""); !strings.Contains(metrics, share) {
 		t.Errorf("the metrics lack %s", share)
 	}
