@@ -3,6 +3,8 @@ package stage
 import (
 	"runtime/debug"
 	"sync"
+
+	"github.com/troupe-broker/troupe/actors/message"
 )
 
 // offloadPanic is a panic in offloaded work, which fails the actor.
@@ -19,6 +21,33 @@ func runOffloaded(id uint64, work func() any) (e *mailboxEntry) {
 		}
 	}()
 	return &mailboxEntry{kind: kindAnswer, requestID: id, msg: work()}
+}
+
+// A lane has its own queue and limit of offloaded jobs.
+//
+// The actors on which a whole node depends never queue behind its partitions. When a replaced node
+// creates 2,000 logs on a small disk, those jobs take a minute. A journal round, a vote or a probe
+// behind them would make a healthy disk look as if it hung.
+type lane uint8
+
+const (
+	commonLane lane = iota
+	diskLane
+	controllerLane
+	brokerLane
+	laneCount
+)
+
+func laneOf(c *mailboxRunner) lane {
+	switch c.address.Kind {
+	case message.KindDisk:
+		return diskLane
+	case message.KindController:
+		return controllerLane
+	case message.KindBroker:
+		return brokerLane
+	}
+	return commonLane
 }
 
 // job is offloaded work that waits for its turn.

@@ -3,6 +3,8 @@ package stage
 import (
 	"testing"
 	"testing/synctest"
+
+	"github.com/troupe-broker/troupe/actors/message"
 )
 
 // The spare goroutine counts towards the limit like any other. The bubble fails if it outlives the
@@ -32,6 +34,31 @@ func TestOffloadedWorkKeepsItsLimitAfterAPause(t *testing.T) {
 				finish <- true
 			}
 			synctest.Wait()
+		}
+	})
+}
+
+func TestTheNodesOwnActorsDoNotQueueBehindOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewReal(Options{Node: 1, Offloads: 2})
+		defer s.Close()
+		started, finish := make(chan bool, 20), make(chan bool)
+		defer close(finish)
+		for i, address := range []message.Address{at(1), message.DiskAt(1), message.ControllerAt(1), message.BrokerAt(1)} {
+			s.Spawn(address, receiver(func(c Context) {
+				if c.Message() == "work" {
+					c.Offload(0, func() any {
+						started <- true
+						return <-finish
+					})
+				}
+			}))
+			for range 5 {
+				s.Send(address, "work")
+			}
+			if synctest.Wait(); len(started) != 2*(i+1) {
+				t.Errorf("with those of %v, %d jobs have started", address, len(started))
+			}
 		}
 	})
 }

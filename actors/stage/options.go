@@ -28,7 +28,8 @@ type Options struct {
 	// Workers is the number of goroutines that run actors on the real stage. The default is 2 for
 	// each processor and at least 4, because writes to the page cache may stall.
 	Workers int
-	// Offloads is how many offloaded jobs run at once, 32 by default.
+	// Offloads is how many offloaded jobs run at once, 32 by default. The disk, controller and broker
+	// actors each have as many of their own.
 	Offloads int
 	// FailuresMax is how often an actor may fail within FailureWindow before it stays down: 5 times
 	// in 60 s by default.

@@ -11,15 +11,20 @@ type Real struct {
 // NewReal creates a stage and starts its workers.
 func NewReal(o Options) *Real {
 	o = o.withDefaults()
-	d := &realDriver{start: time.Now(), pool: newPool(o.Workers), jobs: newOffloadPool(o.Offloads)}
-	d.jobs.runInline = d.runInline
+	d := &realDriver{start: time.Now(), pool: newPool(o.Workers)}
+	for l := range d.jobs {
+		d.jobs[l] = newOffloadPool(o.Offloads)
+		d.jobs[l].runInline = d.runInline
+	}
 	return &Real{actorSystem: newActorSystem(o, d, newProtoSystem(o.Log)), driver: d}
 }
 
 // Close implements Stage. It also waits for offloaded work and ends the workers.
 func (r *Real) Close() {
 	r.actorSystem.Close()
-	r.driver.jobs.close()
+	for _, jobs := range r.driver.jobs {
+		jobs.close()
+	}
 	r.driver.pool.close()
 }
 
@@ -27,7 +32,7 @@ func (r *Real) Close() {
 type realDriver struct {
 	start time.Time
 	pool  *pool
-	jobs  *offloadPool
+	jobs  [laneCount]*offloadPool
 }
 
 func (d *realDriver) now() time.Time { return time.Now() }
@@ -63,7 +68,7 @@ func (d *realDriver) cancelAlarm(c *mailboxRunner) {
 }
 
 func (d *realDriver) offload(c *mailboxRunner, id uint64, _ time.Duration, work func() any) {
-	d.jobs.put(job{runner: c, id: id, work: work})
+	d.jobs[laneOf(c)].put(job{runner: c, id: id, work: work})
 }
 
 func (d *realDriver) awaitStopped(ended <-chan struct{}, n int) {

@@ -10,7 +10,9 @@ const extraOffloadsMax = 4096
 // call, all are blocked: ready actors and waiting jobs then get goroutines of their own.
 func (r *Real) Relieve(stalled bool) {
 	r.driver.pool.relieve(stalled)
-	r.driver.jobs.relieve(stalled)
+	for _, jobs := range r.driver.jobs {
+		jobs.relieve(stalled)
+	}
 }
 
 func (p *pool) relieve(stalled bool) {

@@ -29,7 +29,7 @@ func NewSimulated(s *Scheduler, o Options, incarnation uint64) *Simulated {
 // work are gone at once, without any notification.
 func (s *Simulated) Crash() {
 	s.actorSystem.crashed = true
-	s.driver.waiting = nil
+	clear(s.driver.waiting[:])
 	s.driver.started = nil
 	s.driver.pausedReady = nil
 	s.driver.dropReady(s.actorSystem)
@@ -137,8 +137,8 @@ type simDriver struct {
 
 	offloadRandom func() uint64 // how long a job takes, and when it takes effect
 	max           int
-	running       int
-	waiting       []offloadedJob
+	running       [laneCount]int
+	waiting       [laneCount][]offloadedJob
 	started       []*startedJob
 	lastDiskTime  time.Duration // how long the last job waited for the disk
 	jobDelay      time.Duration // from DelayJob, of the job that runs
@@ -173,18 +173,19 @@ func (d *simDriver) readyAfter(c *mailboxRunner, delay time.Duration) {
 }
 
 func (d *simDriver) offload(c *mailboxRunner, id uint64, cost time.Duration, work func() any) {
-	d.waiting = append(d.waiting, offloadedJob{job: job{runner: c, id: id, work: work}, cost: cost})
-	d.startOffloads()
+	l := laneOf(c)
+	d.waiting[l] = append(d.waiting[l], offloadedJob{job: job{runner: c, id: id, work: work}, cost: cost})
+	d.startOffloads(l)
 }
 
 // startOffloads starts waiting jobs while there is room. Each one takes effect at its beginning or
 // at its end, at random.
-func (d *simDriver) startOffloads() {
-	for d.running < d.max && len(d.waiting) > 0 {
-		w := d.waiting[0]
-		d.waiting[0] = offloadedJob{}
-		d.waiting = d.waiting[1:]
-		d.running++
+func (d *simDriver) startOffloads(l lane) {
+	for d.running[l] < d.max && len(d.waiting[l]) > 0 {
+		w := d.waiting[l][0]
+		d.waiting[l][0] = offloadedJob{}
+		d.waiting[l] = d.waiting[l][1:]
+		d.running[l]++
 		r := d.offloadRandom()
 		spread := 0.5 + float64(r>>11)/(1<<53)
 		u := &startedJob{offloadedJob: w}
@@ -268,9 +269,9 @@ func (d *simDriver) finish(u *startedJob) {
 	}
 	u.done = true
 	d.started = slices.DeleteFunc(d.started, func(o *startedJob) bool { return o == u })
-	d.running--
+	d.running[laneOf(u.runner)]--
 	u.runner.enqueue(u.result, nil)
-	d.startOffloads()
+	d.startOffloads(laneOf(u.runner))
 }
 
 // diskDelay returns how long the disk has made its callers wait since the last call.

@@ -152,7 +152,8 @@ func checkSaturation(id int32, d vitals.Disk) []Finding {
 	found := Finding{Kind: FindingDiskSaturated, Severity: SeverityWarning, Nodes: []int32{id},
 		Summary: fmt.Sprintf("The disk of node %d is at its limit of %s a second, and writes wait %s for it.",
 			id, s.Budget, text.Duration(s.Wait)),
-		Evidence: []string{fmt.Sprintf("The node writes %s a second, in about %s.",
+		Evidence: []string{fmt.Sprintf(
+			"The node writes %s a second, in about %s. Reads and the file system's own operations come on top.",
 			text.Bytes(s.Bytes), text.Plural(int(s.Operations), "operation"))},
 		Remedy: "Raise the throughput of the volume with " + d.Path + ", or add nodes. Or have producers compress, or set quotas."}
 	if s.Budget == vitals.OperationsBudget {

@@ -45,6 +45,9 @@ const (
 	topicsNamed    = 3
 	// A disk below both of these rates is slow or broken. No cloud sells so small a budget.
 	reportedOperationsMin, reportedUnitsMin = 50, 20
+	// bytesLimitUnitsMin is below the smallest limit of bytes that clouds sell. A disk that is
+	// saturated with less spends its operations on the file system's own work, or on reads.
+	bytesLimitUnitsMin = 80
 	// sizeVarianceMin means that sizes differ by about 7 %.
 	sizeVarianceMin = 0.005
 	// sharedLifetime is for how long other work makes room after appends have waited.
@@ -120,7 +123,7 @@ func (s *span) scarceLimit(b *budget) Limit {
 	if s.sizes.variance() >= sizeVarianceMin {
 		lacksBytes = s.bytes.variance() < s.operations.variance()
 	}
-	if lacksBytes {
+	if lacksBytes && r.Bytes >= float64(bytesLimitUnitsMin*b.unit) {
 		return BytesLimit
 	}
 	return OperationsLimit

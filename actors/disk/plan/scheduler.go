@@ -263,12 +263,16 @@ func (s *Scheduler) End(now time.Time, id JobID) {
 	s.jobs = slices.Delete(s.jobs, i, i+1)
 }
 
-// Oldest returns for how long a job has been running, or 0.
-func (s *Scheduler) Oldest(now time.Time) time.Duration {
-	if len(s.jobs) == 0 {
-		return 0
+// Oldest returns for how long a job has been running, or 0. A large job is allowed the time that
+// the smallest disk needs for it, so that it does not look like a hang.
+func (s *Scheduler) Oldest(now time.Time) (age time.Duration) {
+	const smallJob = 32
+	for i := range s.jobs {
+		j := &s.jobs[i]
+		allowed := time.Duration(max(j.load.Operations-smallJob, 0)) * time.Second / reportedOperationsMin
+		age = max(age, now.Sub(j.began)-allowed)
 	}
-	return now.Sub(s.jobs[0].began)
+	return age
 }
 
 // IsIdle reports whether the device has no job.
