@@ -13,6 +13,9 @@ type sweepDue struct{ portion int64 }
 const (
 	portionsMax        = 60
 	portionIntervalMin = 100 * time.Millisecond // between two portions
+	// congestedPause stretches the time between two portions while the disk is congested. Each sweep
+	// reads and deletes files, so 2,000 of them can make a small disk look as if it hung.
+	congestedPause = 8
 )
 
 // portions returns the number of parts of one round, so that not all logs are opened at once.
@@ -50,5 +53,9 @@ func (b *Broker) sweep(c stage.Context, m *sweepDue) {
 			untilNext--
 		}
 	}
-	c.After(b.sweepInterval()/time.Duration(portions), &sweepDue{(m.portion + 1) % portions})
+	pause := b.sweepInterval() / time.Duration(portions)
+	if b.diskProbe.prober.IsCongested() {
+		pause *= congestedPause
+	}
+	c.After(pause, &sweepDue{(m.portion + 1) % portions})
 }

@@ -75,6 +75,8 @@ type offloadPool struct {
 	extra int
 	// progressed is set if a job has started since the last relieve.
 	progressed bool
+	// blockedCalls counts the last calls of relieve that have found no progress.
+	blockedCalls int
 }
 
 const sparesMax = 4

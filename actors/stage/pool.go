@@ -4,8 +4,6 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
-
-	"github.com/troupe-broker/troupe/actors/message"
 )
 
 // messagesPerTurn is how many messages an actor handles before other ready actors get their turn.
@@ -47,8 +45,11 @@ type pool struct {
 	done      sync.WaitGroup
 	// progressed is set if an actor was taken from the shared queue since the last relieve.
 	progressed bool
+	// blockedCalls counts the last calls of relieve that have found no progress.
+	blockedCalls int
 	// overflows is set while the workers are blocked, so that each ready actor needs a goroutine.
-	overflows bool
+	// That includes partitions only with partitionsOverflow.
+	overflows, partitionsOverflow bool
 }
 
 type worker struct {
@@ -70,30 +71,38 @@ func newPool(workers int) *pool {
 	return p
 }
 
-// put queues an actor where any worker finds it. In a long queue the disk actor goes first: it has
-// a message from each partition, and would wait behind all of them after every turn. It cannot
-// starve the others, because its work comes from them.
+// put queues an actor where any worker finds it.
 func (p *pool) put(c *mailboxRunner, wake bool) {
 	p.mu.Lock()
-	if p.overflows {
+	if p.needsGoroutine(c) {
 		p.mu.Unlock()
 		go p.runInline(c)
 		return
 	}
+	p.enqueue(c)
+	w := p.claimIdleWorker(wake)
+	p.mu.Unlock()
+	w.signal()
+}
+
+// enqueue adds an actor to the shared queue. The caller holds the lock.
+//
+// In a long queue the disk actor goes first: it has a message from each partition, and would wait
+// behind all of them after every turn. It cannot starve the others, because its work comes from
+// them. The controller and broker actors go first too, or a node whose partitions wait for the disk
+// would miss its heartbeats.
+func (p *pool) enqueue(c *mailboxRunner) {
 	switch ahead := p.length.Add(1) - 1; {
 	case p.tail == nil:
 		p.head = c
 		p.tail = c
-	case c.address.Kind == message.KindDisk && ahead > shortQueueMax:
+	case ahead > shortQueueMax && laneOf(c) != commonLane:
 		c.nextReady = p.head
 		p.head = c
 	default:
 		p.tail.nextReady = c
 		p.tail = c
 	}
-	w := p.claimIdleWorker(wake)
-	p.mu.Unlock()
-	w.signal()
 }
 
 // claimIdleWorker returns an idle worker to wake; nil if there is none or one is being woken. The

@@ -30,6 +30,16 @@ func TestTheDiskGoesBeforeALongQueue(t *testing.T) {
 	}
 }
 
+func TestHeartbeatsDoNotWaitForALongQueue(t *testing.T) {
+	for _, address := range []message.Address{message.BrokerAt(1), message.ControllerAt(1)} {
+		p, actor := queueOf(2000), &mailboxRunner{address: address}
+		p.put(actor, false)
+		if p.takeShared() != actor {
+			t.Errorf("%v waits", address)
+		}
+	}
+}
+
 func TestNoActorOvertakesAShortQueue(t *testing.T) {
 	for length, want := range map[uint64]bool{0: true, 1: false, shortQueueMax: false, shortQueueMax + 1: true} {
 		w, receiver := &worker{pool: queueOf(length)}, &mailboxRunner{address: at(length)}

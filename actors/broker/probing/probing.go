@@ -96,6 +96,14 @@ func (p *Prober) StartProbe() bool {
 	return true
 }
 
+// IsCongested reports whether the present probe or the last one has waited for a whole tick.
+func (p *Prober) IsCongested() bool {
+	if p.running && p.now-p.startedAt >= Tick {
+		return true
+	}
+	return len(p.samples) > 0 && p.samples[len(p.samples)-1].took >= Tick
+}
+
 // ProbeFailed ends a probe that shows nothing about the disk's speed.
 func (p *Prober) ProbeFailed() { p.running = false }
 
