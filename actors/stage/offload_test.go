@@ -44,7 +44,8 @@ func TestTheNodesOwnActorsDoNotQueueBehindOthers(t *testing.T) {
 		defer s.Close()
 		started, finish := make(chan bool, 20), make(chan bool)
 		defer close(finish)
-		for i, address := range []message.Address{at(1), message.DiskAt(1), message.ControllerAt(1), message.BrokerAt(1)} {
+		actors := []message.Address{at(1), message.DiskAt(1), message.ControllerAt(1), message.BrokerAt(1)}
+		for i, address := range actors {
 			s.Spawn(address, receiver(func(c Context) {
 				if c.Message() == "work" {
 					c.Offload(0, func() any {
