@@ -51,8 +51,9 @@ func (d *diskProbe) receive(c stage.Context, img *image.Image, l setting.Layers,
 			d.keepProbing(c)
 		}
 	case *probeTick:
+		d.prober.Transferred(syncedBytes(c), vfs.DeviceReads(c.FS()))
 		if isRecovering {
-			d.prober.Recovering(syncedBytes(c))
+			d.prober.Recovering()
 		}
 		report := d.prober.Tick(c.Now().Sub(d.tickedAt))
 		d.tickedAt = time.Time{}
@@ -84,7 +85,7 @@ func (d *diskProbe) recordProbe(c stage.Context, m *probeEnded) {
 		d.prober.ProbeFailed()
 		return
 	}
-	d.prober.ProbeEnded(c.Now().Sub(m.began), syncedBytes(c))
+	d.prober.ProbeEnded(c.Now().Sub(m.began), syncedBytes(c)+vfs.DeviceReads(c.FS()))
 }
 
 // syncedBytes returns the size of the appends that this node has made durable.

@@ -6,6 +6,9 @@
 // A node that recovers from its start keeps its disk busy, so slow probes prove nothing then. Its
 // reports have no span, which a verdict on a slow disk needs, and show a long wait only if no
 // append is synced either. Their times stay true, because other disks are compared with this one.
+//
+// A node's own reads excuse a long wait in the same way. A leader that serves a replaced node from
+// a thousand cold logs has seconds of reads in its disk's queue, and that disk does not hang.
 package probing
 
 import (
@@ -32,6 +35,8 @@ const (
 	// has been synced for stuckRecovery.
 	excusedWait   = time.Second
 	stuckRecovery = 5 * time.Second
+	// Each excusingBytes that the node reads from its disk excuse a long wait for briefly.
+	excusingBytes = 4 << 20
 	// latestProbes is the number of probes in DiskReport.Latest.
 	latestProbes = 4
 	// schedulings is how often a probe has to wait for a processor.
@@ -52,7 +57,10 @@ type Prober struct {
 	lateness time.Duration
 	// recoveringAt is the last tick of a recovery; 0 if there was none.
 	recoveringAt time.Duration
-	// syncedBytes has not changed since syncedAt. Both are known only during a recovery.
+	// readBytes is the count of reads that has last moved readingUntil, or the first one.
+	readBytes    int64
+	readingUntil time.Duration
+	// syncedBytes has not changed since syncedAt.
 	syncedBytes int64
 	syncedAt    time.Duration
 	// samples are the probes of the window, the oldest first.
@@ -61,7 +69,7 @@ type Prober struct {
 
 type sample struct {
 	endedAt, took time.Duration
-	syncedBytes   int64
+	traffic       int64
 }
 
 // Requested handles the controller's request for reports.
@@ -78,11 +86,21 @@ func (p *Prober) Suspect(round time.Duration) {
 }
 
 // Recovering is called before each Tick while the node recovers from its start.
-func (p *Prober) Recovering(syncedBytes int64) {
-	p.recoveringAt = p.now + Tick
+func (p *Prober) Recovering() { p.recoveringAt = p.now + Tick }
+
+// Transferred is called before each Tick, with the bytes that the node has synced and has read from
+// its disk since it started.
+func (p *Prober) Transferred(syncedBytes, readBytes int64) {
 	if syncedBytes != p.syncedBytes {
 		p.syncedBytes = syncedBytes
 		p.syncedAt = p.now
+	}
+	switch {
+	case p.now == 0:
+		p.readBytes = readBytes
+	case readBytes-p.readBytes >= excusingBytes:
+		p.readBytes = readBytes
+		p.readingUntil = p.now + briefly
 	}
 }
 
@@ -107,11 +125,12 @@ func (p *Prober) IsCongested() bool {
 // ProbeFailed ends a probe that shows nothing about the disk's speed.
 func (p *Prober) ProbeFailed() { p.running = false }
 
-// ProbeEnded records a probe, less the time that it has likely waited for a processor.
-func (p *Prober) ProbeEnded(took time.Duration, syncedBytes int64) {
+// ProbeEnded records a probe, less the time that it has likely waited for a processor. traffic
+// counts the bytes that the node has synced or read.
+func (p *Prober) ProbeEnded(took time.Duration, traffic int64) {
 	p.running = false
 	took = min(took-schedulings*p.lateness, p.now-p.startedAt+Tick)
-	p.samples = append(p.samples, sample{p.now, max(took, 0), syncedBytes})
+	p.samples = append(p.samples, sample{p.now, max(took, 0), traffic})
 }
 
 // Tick returns the report to send. After nil, probing has ended and needs no further tick. elapsed
@@ -137,7 +156,8 @@ func (p *Prober) report() *message.DiskReport {
 	if p.round >= stuckRound && p.now-p.roundAt <= time.Second {
 		r.Waiting = max(r.Waiting, p.round)
 	}
-	if p.recoveringAt == p.now && min(r.Waiting, p.now-p.syncedAt) < stuckRecovery {
+	isBusy := p.recoveringAt == p.now || p.now < p.readingUntil
+	if isBusy && min(r.Waiting, p.now-p.syncedAt) < stuckRecovery {
 		r.Waiting = min(r.Waiting, excusedWait)
 	}
 	r.Suspect = p.now < p.suspectedUntil || r.Waiting >= time.Second
@@ -155,6 +175,6 @@ func (p *Prober) report() *message.DiskReport {
 	r.Mean = (sum - times[n-1]) / time.Duration(max(n-1, 1))
 	first, last := p.samples[0], p.samples[n-1]
 	span := max(last.endedAt-first.endedAt, time.Second)
-	r.BytesPerSecond = (last.syncedBytes - first.syncedBytes) * 1000 / span.Milliseconds()
+	r.BytesPerSecond = (last.traffic - first.traffic) * 1000 / span.Milliseconds()
 	return r
 }

@@ -20,10 +20,11 @@
 //
 // # Exceptions
 //
-//   - A node does not count as slow while it writes more than 8 MiB a second and 1.5 times as much
-//     as the others.
+//   - A node does not count as slow while it writes and reads more than 8 MiB a second, and 1.5
+//     times as much as the others.
 //   - A disk does not count as slow while its node recovers from a start, and as hanging only after
-//     5 s without a sync. The node's own reports see to that: see package probing.
+//     5 s without a sync. The node's own reports see to that: see package probing. The same
+//     5 s hold while a node reads from its disk.
 //   - After link_cut, a tenth of node.probation.ms is enough.
 //   - A node that has recovered returns early if another node's disk becomes slow or hangs.
 //   - follower_slow needs three running nodes, and writes to a partition that the node follows.

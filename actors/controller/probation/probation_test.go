@@ -56,7 +56,8 @@ func (m *machine) tick(now time.Duration, random *rand.Rand) *message.DiskReport
 		m.prober.ProbeEnded(m.took, m.bytesPerSecond*now.Milliseconds()/1000)
 	}
 	if now < m.recovers {
-		m.prober.Recovering(m.bytesPerSecond * now.Milliseconds() / 1000)
+		m.prober.Transferred(m.bytesPerSecond*now.Milliseconds()/1000, 0)
+		m.prober.Recovering()
 	}
 	return m.prober.Tick(probing.Tick + m.starved)
 }
