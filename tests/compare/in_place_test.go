@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -89,5 +90,14 @@ func (s *site) read(b build, line string) (Types, error) {
 	}
 	values, err := parseJSON(o.text)
 	types.Add(line+" > ", values)
+	for path := range types {
+		if pastFailure.MatchString(path) {
+			delete(types, path)
+		}
+	}
 	return types, err
 }
+
+// pastFailure matches the fields that a task has only if it has failed in its present worker. That
+// depends on whether a broker's restart has cut one of its requests.
+var pastFailure = regexp.MustCompile(`\.status\.tasks\[\]\.(failures|last_error|last_error_time)$`)
