@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -125,7 +127,12 @@ func TestBackup(t *testing.T) {
 		for i, line := range expected["groups"] {
 			expected["groups"][i] = regexp.MustCompile(`epoch \d+`).ReplaceAllString(line, "epoch -1")
 		}
-		checkLists(t, n.describe(t), expected)
+		// The compacted topic of an old backup gets a pause, for its tombstones.
+		restored := n.describe(t)
+		restored["settings"] = slices.DeleteFunc(restored["settings"], func(line string) bool {
+			return strings.HasPrefix(line, `"profiles" retention.paused.until=`)
+		})
+		checkLists(t, restored, expected)
 		n.checkWork(t)
 	})
 }
