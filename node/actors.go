@@ -23,6 +23,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/registry/validation"
 	"github.com/troupe-broker/troupe/actors/share"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
@@ -107,13 +108,13 @@ func Raise(s stage.Stage, p Parts) {
 		s.Spawn(message.StreamsAt(n), jetstream.NewStreams)
 	}
 	if p.Parser != nil {
-		rules := subjects.Rules{Parser: p.Parser, BytesMax: l.Number("registry.max.bytes")}
+		rules := subjects.Rules{Parser: p.Parser, BytesMax: l.Share(shares.Schemas, p.MemoryBytes)}
 		s.Spawn(message.RegistryAt(n), registry.New(registry.Options{Static: p.Config.Values, Rules: rules}))
 	}
 	if p.Store != nil {
 		p.raiseTier(s, l)
 	}
-	s.Spawn(message.SharesAt(n), share.NewRouter(p.Config.Values))
+	s.Spawn(message.SharesAt(n), share.NewRouter(p.Config.Values, p.Usage.QueueIndexes))
 	replica, groups, transactions := p.partitionOptions(l), groupSettings(l), txnSettings(l)
 	s.Spawn(message.BrokerAt(n), func() stage.Actor {
 		return broker.New(broker.Options{
@@ -183,7 +184,9 @@ func (p *Parts) newStream(l setting.Layers) func(message.PartitionID) func() sta
 			p.BeforeStream()
 		}
 		return jetstream.New(jetstream.Options{ID: id, IndexBlock: p.IndexBlock, PartSequences: p.PartSequences,
-			SubjectBytes: int(l.Number("nats.subjects.memory.bytes")), Validator: p.Validator})
+			SubjectBytes:        int(l.Number("nats.subjects.memory.bytes")),
+			SubjectsFollowLimit: l.FollowsLimit("nats.subjects.memory.bytes"),
+			Memory:              p.Usage.StreamIndexes, Validator: p.Validator})
 	}
 }
 

@@ -57,12 +57,12 @@ func readClientState(u *usage.Node, now time.Time) []clientState {
 	}
 }
 
-// clientStateUses counts no waits, because this state has its own metrics and findings for them.
+// clientStateUses counts no waits for the ledgers, which have their own metrics and findings.
 func (n *Node) clientStateUses() (all []shares.Use) {
 	for _, s := range readClientState(n.usage, time.Now()) {
 		all = append(all, shares.Use{Share: s.share, Bytes: s.Bytes, BytesMax: s.Limit.Bytes})
 	}
-	return all
+	return append(all, n.usage.StreamIndexes.Use(), n.usage.QueueIndexes.Use())
 }
 
 func collectClientState(u *usage.Node, to chan<- prometheus.Metric) {

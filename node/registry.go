@@ -51,7 +51,8 @@ func (n *Node) openRegistry(quotas *kafka.ClientQuotas, budget http.Descriptors,
 	}
 	store := registry.NewStore(n.stage)
 	n.schemaPort = &registryPort{server: server, store: store, port: registry.NewPort(withDirect(registry.PortOptions{
-		Routes: registry.Options{Store: store, Rules: subjects.Rules{Parser: n.schemas, BytesMax: l.Number("registry.max.bytes")},
+		Routes: registry.Options{Store: store,
+			Rules:     subjects.Rules{Parser: n.schemas, BytesMax: l.Share(shares.Schemas, limit)},
 			ClusterID: n.clusterID, Version: Version()},
 		Login:       login.NewPort(listener.realm(), n.currentImage, n.audit).LogIn,
 		Challenges:  listener.realm().Challenges(),

@@ -397,9 +397,12 @@ func (n *Node) openListeners(cluster *clusterInfo) error {
 		Sessions: kafka.NewSessions(int(l.Number("max.incremental.fetch.session.cache.slots"))),
 		Memory:   kafka.NewMemory(limits.QueuedBytes, l.Share(shares.RemoteResponses, memory.Limit())),
 	}
+	shared.Sessions.LimitMemory(shares.FetchSessions.Of(memory.Limit()))
 	n.memory.add(shared.Memory.Uses)
+	n.memory.add(shared.Sessions.Uses)
 	shared.ConfiguredUsers = n.config.configuredUsers
 	shared.ShareSessions = kafka.NewShareSessions(l)
+	shared.ShareSessions.LimitMemory(shares.BatchIndexes.Of(memory.Limit()))
 	shared.RemotePace = kafka.NewRemotePace(l.Number("remote.fetch.paced.bytes.per.second"))
 	for _, one := range n.config.openListeners() {
 		if one.keys != nil {

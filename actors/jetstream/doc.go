@@ -79,7 +79,7 @@
 // Each removed message after the first one takes a bit on the leader and one in __stream_state, and
 // up to three more on each replica whose log has sealed segments.
 //
-// Subjects beyond nats.subjects.memory.bytes spill to files, where a lookup costs one 2 KiB read. A
-// filter with wildcards reads all of these files. They are rewritten at startup. If the disk is
-// full, the subjects stay in memory.
+// Subjects and message IDs beyond the stream's part of the node's memory spill to files, where a
+// lookup costs one 2 KiB read. A filter with wildcards reads all files of subjects. They are
+// rewritten at startup. If the disk is full, subjects and IDs stay in memory.
 package jetstream

@@ -19,8 +19,9 @@ type streamIndex struct {
 	replica *replica
 	asked   openRequests
 	remote  *remoteReader
-	// blockSize and subjectBytes are Options.IndexBlock and Options.SubjectBytes.
-	blockSize, subjectBytes int
+	memory  *indexMemory
+	// blockSize is Options.IndexBlock.
+	blockSize int
 
 	// content is nil until the index is open.
 	content *content.Content
@@ -38,6 +39,8 @@ type indexSaver struct {
 	request stage.RequestID
 	// notBefore is the end of the pause after an error.
 	notBefore time.Time
+	// isAwaited is set if records wait for the end of this save.
+	isAwaited bool
 }
 
 const (
@@ -73,7 +76,7 @@ func (x *streamIndex) handle(c stage.Context, active bool) (follow bool) {
 // newFiles returns the files for a new index.
 func (x *streamIndex) newFiles(c stage.Context) index.Files {
 	files := index.Files{FS: c.FS(), Dir: x.replica.id.Dir(), BlockSize: x.blockSize, Prefix: string(x.replica.definition.Prefix),
-		SubjectBytes: x.subjectBytes, Instance: c.Rand().Uint64()}
+		SubjectBytes: x.memory.subjectBytes(), Instance: c.Rand().Uint64()}
 	if m := x.replica.leadership.Mirror; m != nil {
 		files.Promotion = m.PromotedEpoch
 	}
@@ -123,6 +126,7 @@ func (x *streamIndex) prepareOpen(c stage.Context, b logview.Bounds, await *mess
 // open opens the index that was saved, or begins an empty one at the log start.
 func (x *streamIndex) open(c stage.Context, view logview.View, b logview.Bounds) {
 	d, files, now, remoteEpoch := x.replica.definition, x.newFiles(c), c.Now(), x.replica.remoteEpoch()
+	x.reserveForOpen(files)
 	x.follow.watching = false
 	x.follow.request = c.Offload(openCost, func() any {
 		stored, err := content.Open(d.Stream, files, index.OpenOptions{
@@ -233,5 +237,7 @@ func (x *streamIndex) saved(c stage.Context, m *indexSaved, active bool) (follow
 	if m.err != nil {
 		v.notBefore = c.Now().Add(saveIndexPause)
 	}
-	return false
+	follow = v.isAwaited
+	v.isAwaited = false
+	return follow
 }

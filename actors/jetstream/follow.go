@@ -88,6 +88,7 @@ func (s *Stream) continueFollow(c stage.Context) {
 		s.deleted.Lead(b.Start())
 	}
 	switch {
+	case x.awaitsFiles():
 	case x.next() < b.LastStableOffset && s.publisher.AwaitsLog(x.content):
 		s.read(c, view, min(b.LastStableOffset, s.publisher.NextBase()))
 	case x.next() < b.LastStableOffset || x.follow.remember > 0:

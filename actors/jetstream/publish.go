@@ -55,7 +55,8 @@ func (s *Stream) view(c stage.Context) publishing.View {
 	topic := &s.replica.leadership.Config
 	return publishing.View{Name: s.replica.name, Definition: &s.replica.definition, Content: s.index.content, Upstreams: &s.upstreams.state, Now: c.Now(),
 		MaxMessageBytes: int(topic.MaxMessageBytes), SegmentBytes: int(topic.SegmentBytes), Schemas: topic.Schemas,
-		Active: s.active, Deposed: s.replica.maybeDeposed(c), Incomplete: s.index.lacksEarlierRecords()}
+		Active: s.active, Deposed: s.replica.maybeDeposed(c), Incomplete: s.index.lacksEarlierRecords(),
+		FullOfIDs: s.index.isFullOfIDs()}
 }
 
 // publish passes a message for this partition to the publisher.
@@ -88,6 +89,9 @@ func (s *Stream) applyPublishing(c stage.Context, out *publishing.Effects[apiReq
 		c.Log().Warn("stream: messages arrive faster than they are stored and are refused; have publishers wait for acknowledgements",
 			"stream", s.replica.name)
 	}
+	if out.RefusedIDs > 0 {
+		s.index.memory.pool.AddWaits(out.RefusedIDs)
+	}
 	for _, b := range out.Abandoned {
 		adviseAbandoned(c, s.replica.name, b.ID, b.Reason)
 	}
@@ -111,7 +115,7 @@ func (s *Stream) flush(c stage.Context) {
 		return
 	}
 	s.serveHeld(c)
-	for more := true; more && s.publisher.HasQueued(); {
+	for more := true; more && s.publisher.HasQueued() && !s.index.awaitsFiles(); {
 		v := s.view(c)
 		out, taken := s.publisher.Cut(&v)
 		s.applyPublishing(c, out)

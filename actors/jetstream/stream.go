@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/registry/validation"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 )
 
 // Options configure a stream.
@@ -23,8 +24,11 @@ type Options struct {
 	IndexBlock int
 	// PartSequences is the range of a part of a consumer's stored progress; 0: the default.
 	PartSequences uint64
-	// SubjectBytes is nats.subjects.memory.bytes; 0: no limit.
-	SubjectBytes int
+	// SubjectBytes is nats.subjects.memory.bytes. With SubjectsFollowLimit, Memory may lower it.
+	SubjectBytes        int
+	SubjectsFollowLimit bool
+	// Memory is the node's share for the indexes of all streams.
+	Memory *shares.Pool
 	// Validator checks messages against schemas. Only topics that ask for that need it.
 	Validator *validation.Validator
 }
@@ -36,6 +40,7 @@ type carried struct {
 	queued int
 	// remoteWarnAt is when remoteReader.warn may log again.
 	remoteWarnAt time.Time
+	memory       *indexMemory
 }
 
 // Stream is the stream of one partition. It passes messages to its parts, and carries out the
@@ -92,7 +97,7 @@ type (
 // New returns the function by which a stage makes a stream. After a failure, the next one begins
 // with the leadership that the last one had.
 func New(o Options) func() stage.Actor {
-	k := &carried{}
+	k := &carried{memory: newIndexMemory(&o)}
 	return func() stage.Actor {
 		s := &Stream{options: o, carried: k, replica: replica{id: o.ID, leadership: k.leadership}}
 		s.connectParts()
@@ -105,7 +110,7 @@ func (s *Stream) connectParts() {
 	s.asked = openRequests{}
 	s.remote = remoteReader{replica: &s.replica, asked: s.asked, warnAt: &s.carried.remoteWarnAt}
 	s.index = streamIndex{replica: &s.replica, asked: s.asked, remote: &s.remote, saver: s.index.saver, copier: s.index.copier,
-		blockSize: s.options.IndexBlock, subjectBytes: s.options.SubjectBytes, unsure: map[uint64]bool{}}
+		blockSize: s.options.IndexBlock, memory: s.carried.memory, unsure: map[uint64]bool{}}
 	s.reader = reader{replica: &s.replica, outbox: &s.outbox, remote: &s.remote, index: &s.index, agenda: &s.consumers.agenda}
 	s.consumers = consumers{replica: &s.replica, outbox: &s.outbox, saver: &s.saver, index: &s.index, reader: &s.reader,
 		byName: map[string]*consumer.Consumer{}, agenda: newAgenda(), advisor: advisor{&s.replica, map[string]advised{}}}
@@ -124,6 +129,7 @@ func (s *Stream) Receive(c stage.Context) {
 	s.outbox.flush(c)
 	s.publishUsage(c)
 	s.reloadDeleted(c)
+	s.index.fitMemory(c)
 	s.index.save(c)
 	s.index.closeFiles()
 }
@@ -193,6 +199,7 @@ func (s *Stream) handle(c stage.Context) {
 	case *stage.Stopping:
 		s.consumers.endRequests(c)
 		s.reset(c)
+		s.carried.memory.held.Set("", 0)
 	default:
 		c.Unhandled()
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -19,6 +20,7 @@ const relayTimeout = 15 * time.Second
 // any node, and keeps the claims on members (claims.go).
 type Router struct {
 	static setting.Values
+	memory *shares.Pool
 	// callers wait for the answer to a request that was passed on.
 	callers map[stage.RequestID]stage.Caller
 	claims  claims
@@ -26,9 +28,11 @@ type Router struct {
 }
 
 // NewRouter returns the function by which a stage makes the router. static is the configuration
-// that the node was started with.
-func NewRouter(static setting.Values) func() stage.Actor {
-	return func() stage.Actor { return &Router{static: static, callers: map[stage.RequestID]stage.Caller{}} }
+// that the node was started with, and memory the share for the indexes of all groups.
+func NewRouter(static setting.Values, memory *shares.Pool) func() stage.Actor {
+	return func() stage.Actor {
+		return &Router{static: static, memory: memory, callers: map[stage.RequestID]stage.Caller{}}
+	}
 }
 
 // Receive handles one message.
@@ -67,7 +71,7 @@ func (r *Router) passOn(c stage.Context, m message.ShareRequest) {
 		return
 	}
 	at := message.ShareAt(c.Self().Node, id)
-	if c.Spawn(at, newShare(id, r.static)) {
+	if c.Spawn(at, newShare(id, r.static, r.memory)) {
 		r.claims.noteActor(c, id)
 	}
 	r.callers[c.Ask(at, m, relayTimeout)] = c.Caller()

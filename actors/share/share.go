@@ -39,6 +39,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
@@ -98,6 +99,7 @@ type Share struct {
 	partition
 	store  store
 	reader reader
+	memory indexMemory
 	// groups are in the order of their first use.
 	groups []*group
 	// held are requests that wait for the state or the log, in the order of their arrival.
@@ -116,9 +118,12 @@ type Share struct {
 // timerFired is the actor's message to itself: something may be due.
 type timerFired struct{}
 
-func newShare(id message.PartitionID, static setting.Values) func() stage.Actor {
+func newShare(id message.PartitionID, static setting.Values, pool *shares.Pool) func() stage.Actor {
+	// It outlives a failure, or its bytes would stay counted.
+	memory := indexMemory{pool, pool.NewHolding()}
 	return func() stage.Actor {
 		s := &Share{partition: partition{id: id, static: static, leaderEpoch: -1, pending: map[stage.RequestID]func(stage.Context, any){}}}
+		s.memory = memory
 		s.store.partition = &s.partition
 		s.reader.partition = &s.partition
 		return s
@@ -198,6 +203,7 @@ func (s *Share) stop(c stage.Context) {
 
 func (s *Share) refuseWaiting(c stage.Context) {
 	s.stopped = true
+	s.memory.held.Set("", 0)
 	s.timer.Stop()
 	s.reader.unwatch(c)
 	for _, r := range s.held {
@@ -215,6 +221,7 @@ func (s *Share) refuseWaiting(c stage.Context) {
 func (s *Share) advance(c stage.Context) {
 	began := c.Now()
 	s.restore(c)
+	s.memory.divide(&s.partition, s.groups)
 	for _, g := range s.groups {
 		if g.isBeginning() && s.store.loaded && s.view != nil {
 			g.begin(c, &s.partition)
@@ -238,6 +245,7 @@ func (s *Share) advance(c stage.Context) {
 		watched = watched || len(g.watchers.list) > 0 || s.view == nil && (g.isBeginning() || g.letters.isPending(g))
 	}
 	s.groups = slices.DeleteFunc(s.groups, func(g *group) bool { return g.isUnused(c.Now()) })
+	s.memory.count(&s.partition, s.groups)
 	s.reader.advance(c, watched)
 	s.store.advance(c, s.groups)
 	if s.store.fenced || s.isIdle(c) {

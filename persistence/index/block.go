@@ -40,6 +40,14 @@ type data struct {
 	names   []name
 	notes   []note
 	sum     uint32 // the last checksum in the file; 0 if it was not read from one
+	// textBytes is the length of all names.
+	textBytes int
+}
+
+// bytes returns about how much memory the entries take.
+func (d *data) bytes() int {
+	const nameBytes, noteBytes = 32, 32
+	return cap(d.entries)*entrySize + len(d.names)*nameBytes + d.textBytes + len(d.notes)*noteBytes
 }
 
 type entry struct {

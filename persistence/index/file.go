@@ -91,6 +91,7 @@ func (b *block) decode(f io.ReaderAt, size int64, withEntries bool) (*data, erro
 		return nil, errDamaged
 	}
 	d := &data{names: make([]name, names), notes: make([]note, notes), sum: binary.BigEndian.Uint32(rest[end:])}
+	d.textBytes = int(text)
 	if withEntries {
 		own := all[:entries*entrySize]
 		if crc32.Checksum(own, record.Castagnoli) != binary.BigEndian.Uint32(rest[end-4:]) {
@@ -264,16 +265,21 @@ func (x *Index) fail(b *block, err error) {
 	panic(fmt.Errorf("the index of a stream cannot be read, and is made again: %s: %w", x.files.path(b.file), err))
 }
 
-// checkSubjects ends the use of an index that cannot read its subjects. The actor opens it again.
+// checkSubjects ends the use of an index that cannot read its subjects or IDs. The actor opens it
+// again.
 func (x *Index) checkSubjects(err error) {
 	if err != nil {
 		x.CloseFiles()
-		panic(fmt.Errorf("the subjects of a stream cannot be read, and are counted again: %w", err))
+		panic(fmt.Errorf("the subjects or IDs of a stream cannot be read, and are counted again: %w", err))
 	}
 }
 
 // CloseFiles closes the files that lookups keep open for the next ones. The index stays usable.
-func (x *Index) CloseFiles() { x.subjects.closeFiles() }
+func (x *Index) CloseFiles() {
+	for _, t := range x.spills.sets {
+		t.closeFiles()
+	}
+}
 
 // Discard has the next Open find no index.
 func (f *Files) Discard() error { return f.FS.RemoveAll(f.listPath()) }

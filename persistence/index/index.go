@@ -8,7 +8,8 @@
 // filter of the subjects and the removed messages stay there: up to two bytes for each message.
 //
 // The state of a subject takes about 30 bytes and the key. Above Files.SubjectBytes the states are
-// written to sorted files, and about two bytes for each stay in memory.
+// written to sorted files, and about two bytes for each stay in memory. The message IDs of the
+// duplicate window move to such files too.
 package index
 
 import (
@@ -30,6 +31,10 @@ type Index struct {
 	// blocks are in order. Only the last one may have fewer than files.BlockSize entries.
 	blocks   []*block
 	subjects *subjects
+	ids      messageIDs
+	spills   *spills
+	// shortBlock is the number of entries at which memory has ended the last block; 0 if it was full.
+	shortBlock int
 
 	messages uint64
 	bytes    uint64
@@ -65,7 +70,8 @@ func New(first uint64, f Files) *Index {
 	if f.SubjectBytes == 0 {
 		f.SubjectBytes = math.MaxInt
 	}
-	return &Index{files: f, next: first, subjects: newSubjects(&f)}
+	d := &spills{files: &f}
+	return &Index{files: f, next: first, spills: d, subjects: d.newSet(f.Prefix, f.SubjectBytes)}
 }
 
 // SetHistory changes Files.History.
@@ -115,6 +121,7 @@ func (x *Index) Add(sequence uint64, text string, size int, time int64, n Note) 
 	} else {
 		text = strings.Clone(text) // it may be part of much larger text
 		b.data.names = append(b.data.names, name{text: text})
+		b.data.textBytes += len(text)
 	}
 	b.data.names[at].last = uint32(b.count)
 	b.data.names[at].count++
@@ -135,16 +142,26 @@ func (x *Index) growing(sequence uint64) *block {
 	if n := len(x.blocks); n > 0 && x.blocks[n-1].names == nil && x.blocks[n-1].fits(sequence, x.files.BlockSize) {
 		return x.blocks[n-1]
 	}
+	if x.growingBlock() != nil {
+		x.shortBlock = 0
+	}
 	x.finishBlock()
 	b := &block{first: sequence, last: sequence, data: &data{}}
 	x.blocks = append(x.blocks, b)
 	return b
 }
 
+// growingBlock returns the last block if it still grows; otherwise nil.
+func (x *Index) growingBlock() *block {
+	if n := len(x.blocks); n > 0 && x.blocks[n-1].names == nil {
+		return x.blocks[n-1]
+	}
+	return nil
+}
+
 // finishBlock ends the growth of the last block.
 func (x *Index) finishBlock() {
-	if n := len(x.blocks); n > 0 && x.blocks[n-1].names == nil {
-		b := x.blocks[n-1]
+	if b := x.growingBlock(); b != nil {
 		b.names = newFilter(b.data.names)
 		x.unsaved = true
 		x.loaded = append(x.loaded, b)

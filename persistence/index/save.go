@@ -74,8 +74,8 @@ type SaveOptions struct {
 }
 
 // NeedsSaving reports whether blocks are full that have no file, or have become empty, or whether
-// the files of subjects are to change.
-func (x *Index) NeedsSaving() bool { return x.unsaved || x.subjects.needsSpill() }
+// the files of subjects or IDs are to change.
+func (x *Index) NeedsSaving() bool { return x.unsaved || x.spills.isDue() }
 
 // FinishUpTo has the next Save account for all records up to a sequence, although their block is
 // not full. Small blocks are merged later.
@@ -104,7 +104,7 @@ func (x *Index) Save(o SaveOptions) *Saving {
 	x.merge(unsure)
 	x.dropEmpty(unsure)
 	s := &Saving{files: x.files, list: list{Prefix: x.files.Prefix, Promotion: x.files.Promotion, Extra: o.Extra},
-		garbage: slices.Clone(x.garbage), spill: x.subjects.beginSpill()}
+		garbage: slices.Clone(x.garbage), spill: x.spills.begin()}
 	for _, b := range x.blocks {
 		if b.names == nil {
 			continue
@@ -171,7 +171,8 @@ func (x *Index) merge(needed map[*block][]int) {
 	merged := 0
 	for i := 0; i+1 < len(x.blocks) && merged < mergeMax; i++ {
 		a, b := x.blocks[i], x.blocks[i+1]
-		if !a.saved || !b.saved || needed[a] != nil || needed[b] != nil || a.live == 0 || b.live == 0 || a.live+b.live > x.files.BlockSize/2 || b.last-a.first >= math.MaxUint32 {
+		if !a.saved || !b.saved || needed[a] != nil || needed[b] != nil || a.live == 0 || b.live == 0 ||
+			a.live+b.live > x.blockSize()/2 || b.last-a.first >= math.MaxUint32 {
 			continue
 		}
 		x.blocks[i] = x.join(a, b)
@@ -199,6 +200,7 @@ func (x *Index) join(parts ...*block) *block {
 				at = uint32(len(to.data.names))
 				names[e.name] = at
 				to.data.names = append(to.data.names, name{text: d.names[e.name].text})
+				to.data.textBytes += len(d.names[e.name].text)
 			}
 			to.data.names[at].last = uint32(to.count)
 			to.data.names[at].count++
@@ -272,7 +274,7 @@ func (f *Files) write(b *block) (sum uint32, err error) {
 
 // Saved takes a Saving that has run. Blocks that were not written get other files later.
 func (x *Index) Saved(s *Saving) {
-	x.subjects.endSpill(s.spill)
+	x.spills.end(s.spill)
 	for i, b := range s.blocks {
 		switch {
 		case b == nil:

@@ -46,6 +46,8 @@ const (
 	// being in memory as the first of a page.
 	pageBytes    = 2 << 10
 	pageSubjects = 32
+	// pageEntryBytes is about the memory of a page in the list.
+	pageEntryBytes = 48
 	// writeBytes is how much is written at once.
 	writeBytes = 256 << 10
 )

@@ -67,7 +67,7 @@ func spillingFiles(t *testing.T, subjectBytes int) (Files, *unreliableFS) {
 // checkNoGarbage compares the files of subjects in the directory with those in use.
 func checkNoGarbage(t *testing.T, all *subjects) {
 	t.Helper()
-	found, err := all.files.FS.List("d")
+	found, err := all.spills.files.FS.List("d")
 	found = slices.DeleteFunc(found, func(name string) bool { return !strings.HasPrefix(name, sortedPrefix) })
 	if err != nil || len(found) != len(all.sorted) {
 		t.Errorf("%d files are in use, and the directory has %v: %v", len(all.sorted), found, err)
@@ -78,7 +78,7 @@ func checkNoGarbage(t *testing.T, all *subjects) {
 func TestSubjectsAnswerLikeAMap(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	files, disk := spillingFiles(t, 10_000)
-	all, want := newSubjects(&files), map[string]Subject{}
+	all, want := (&spills{files: &files}).newSet(files.Prefix, files.SubjectBytes), map[string]Subject{}
 	names := []string{"", "1", "1" + otherPrefix, otherPrefix, strings.Repeat("long", textChunkSize)}
 	for n := range 3000 {
 		names = append(names, fmt.Sprint(n, strings.Repeat("x", n%40)), fmt.Sprint("1 same head ", n%100))
@@ -97,7 +97,7 @@ func TestSubjectsAnswerLikeAMap(t *testing.T) {
 	mostFiles := 0
 	for round := range 150 {
 		disk.full = random.IntN(5) == 0
-		s := all.beginSpill()
+		s := all.spills.begin()
 		err := s.run()
 		if err != nil && !disk.full {
 			t.Fatalf("round %d: %v", round, err)
@@ -111,7 +111,7 @@ func TestSubjectsAnswerLikeAMap(t *testing.T) {
 				set(name, Subject{})
 			}
 		}
-		all.endSpill(s)
+		all.spills.end(s)
 		mostFiles = max(mostFiles, len(all.sorted))
 		got, visits := map[string]Subject{}, 0
 		err = all.each(func(name string, s Subject) {

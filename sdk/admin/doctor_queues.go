@@ -287,7 +287,7 @@ func (q queueFacts) checkIndex() []Finding {
 		func(n *RecordCounts) string {
 			return textIf(n.IndexFull, "%s ready, %s delayed and %s blocked", text.Count(n.Ready), text.Count(n.Delayed), text.Count(n.Blocked))
 		})
-	f.Remedy = "Add workers or partitions, or raise group.share.index.max.bytes and restart the nodes."
+	f.Remedy = "Add workers or partitions. Or give the nodes more memory, or raise group.share.index.max.bytes and restart them."
 	return []Finding{f}
 }
 

@@ -12,7 +12,7 @@ var streamEdits = []edit{
 }
 
 const appendTimeout = time.Hour`},
-	{"actors/jetstream/content/content.go", `if id != "" && c.Config.Duplicates > 0 {`,
+	{"actors/jetstream/content/ids.go", `if id != "" && c.Config.Duplicates > 0 {`,
 		`if id != "" && c.Config.Duplicates > 0 && !planted.Is("publish-id-forgotten") {`},
 	{"actors/jetstream/publishing/inflight.go", `if !refusals[m.Code] && !m.Unwritten || !v.Active {`,
 		`if (!refusals[m.Code] && !m.Unwritten || !v.Active) && !planted.Is("append-outcome-assumed") {`},

@@ -11,10 +11,12 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/controller"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/registry/subjects"
 	"github.com/troupe-broker/troupe/actors/registry/validation"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/internal/format/schemas/parse"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/node"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
@@ -156,7 +158,7 @@ func (n *Node) Start() error {
 		NoZerosAhead: n.world.opts.NoZerosAhead, IndexBlock: indexBlock, Tails: n.world.opts.tails(),
 		PartSequences: partSequences, Contacts: n.cluster.contacts(), Directory: n.Directory(), MemoryBytes: memoryLimit(n.world.opts.Seed),
 		Parser: parser, Validator: validator, Store: n.Store, Level: n.Level, Version: "simulated",
-		ImageChanged: n.imageChanged(), Restart: n.world.opts.Restart})
+		Usage: n.usage(), ImageChanged: n.imageChanged(), Restart: n.world.opts.Restart})
 	n.world.Net.Open(s, n.connectionOptions(validator), login, n.connectionLimits())
 	n.awaitServing(s)
 	return nil
@@ -172,10 +174,22 @@ func (n *Node) imageChanged() func() {
 // memoryLimit returns the nodes' memory limit. In one world of four it is so small that a few
 // copied batches use up their shares.
 func memoryLimit(seed uint64) int64 {
-	if seed%4 == 3 {
+	if isShortOfMemory(seed) {
 		return 256 << 10
 	}
 	return 1 << 30
+}
+
+func isShortOfMemory(seed uint64) bool { return seed%4 == 3 }
+
+// usage returns the node's ledgers. If it is short of memory, a few IDs fill a stream's table.
+func (n *Node) usage() *usage.Node {
+	seed := n.world.opts.Seed
+	u := usage.New(n.config.Layers(), memoryLimit(seed))
+	if isShortOfMemory(seed) {
+		u.StreamIndexes = shares.NewPool(shares.StreamIndexes, 1<<10<<(seed/4%4))
+	}
+	return u
 }
 
 // parser returns a parser of schemas; nil in a world without them.

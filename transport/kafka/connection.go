@@ -194,6 +194,8 @@ func (k *connection) Receive(c stage.Context) {
 		}
 	case *fetchTimeout:
 		k.fetchState.fetchTimedOut(c, m)
+	case *rereadFetch:
+		k.rereadFetch(c, m)
 	case *waitingCheckDue:
 		k.checkWaiting(c)
 	case *SessionEvicted:

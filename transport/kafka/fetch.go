@@ -49,6 +49,8 @@ type fetch struct {
 	isProbe bool
 	// fullResponse is set if the response names every partition, not only those with news.
 	fullResponse bool
+	// isUnkept is set if the node has no room to keep the partitions (fetch_unkept.go).
+	isUnkept bool
 	// rack is the client's, empty if the client may not be sent to a replica there (KIP-392).
 	rack    string
 	maxWait time.Duration
@@ -113,6 +115,10 @@ func (f *fetch) readQueued(c stage.Context) {
 func (f *fetch) respondOrPark(c stage.Context) {
 	if f.canRespond() {
 		f.respond(c)
+		return
+	}
+	if f.mayDrop() {
+		f.pause(c)
 		return
 	}
 	for _, p := range f.examined {

@@ -21,6 +21,9 @@ func (f *fetch) respond(c stage.Context) {
 	named := f.writeTopics(w, f.partitionsToName())
 	f.dropRemoteReads(w.Response)
 	f.updateSession(c)
+	if f.mayDrop() {
+		f.r.conn.fetchState.dropPartitions(f.r.conn.opts.Sessions)
+	}
 	if f.convertedBytes > 0 {
 		w.reservation.budget = f.r.conn.opts.conversionMemory
 		w.reservation.add(f.convertedBytes)

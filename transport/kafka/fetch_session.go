@@ -56,7 +56,7 @@ func (k *connection) readFetch(c stage.Context, r *Request) (*fetch, message.Cod
 	}
 	f.fullResponse = epoch == initialSessionEpoch || epoch == finalSessionEpoch
 	if f.fullResponse {
-		k.replaceSession(c, r, &d, epoch)
+		f.isUnkept = !k.replaceSession(c, r, &d, epoch)
 	} else if code := k.continueSession(c, r, &d, id, epoch); code != message.OK {
 		return f, code
 	}
@@ -71,8 +71,8 @@ func (k *connection) readFetch(c stage.Context, r *Request) (*fetch, message.Cod
 	return f, message.OK
 }
 
-// replaceSession reads a request that names all its partitions.
-func (k *connection) replaceSession(c stage.Context, r *Request, d *reader, epoch int32) {
+// replaceSession reads a request that names all its partitions, and reports whether they are kept.
+func (k *connection) replaceSession(c stage.Context, r *Request, d *reader, epoch int32) bool {
 	s := k.fetchState.session
 	if s.ID != 0 {
 		k.opts.Sessions.release(s.ID)
@@ -85,10 +85,12 @@ func (k *connection) replaceSession(c stage.Context, r *Request, d *reader, epoc
 	if r.Version >= 7 {
 		readForgotten(d, s.ByID, func([]byte, message.TopicID, int32) {})
 	}
-	if epoch == initialSessionEpoch {
+	isKept := k.fetchState.keepPartitions(k.opts.Sessions)
+	if isKept && epoch == initialSessionEpoch {
 		s.ID = k.opts.Sessions.acquire(c, s.Len())
 		s.Epoch = 1
 	}
+	return isKept
 }
 
 // continueSession reads a request that names only what has changed.
@@ -104,6 +106,10 @@ func (k *connection) continueSession(c stage.Context, r *Request, d *reader, id,
 	}
 	readWants(r, d, s)
 	readForgotten(d, s.ByID, s.Forget)
+	if !k.fetchState.keepPartitions(k.opts.Sessions) {
+		k.fetchState.dropPartitions(k.opts.Sessions)
+		return fetchSessionIDNotFound // as after an eviction
+	}
 	s.NextEpoch()
 	k.opts.Sessions.touch(c.Now(), s.ID, s.Len())
 	return message.OK

@@ -27,6 +27,10 @@ type fetchState struct {
 	examined   []*session.Partition // buffer for the next fetch
 	toName     []*session.Partition // buffer for the next fetch
 
+	// keptBytes is what the session counts in the node's share.
+	keptBytes   int64
+	rereadTimer stage.Timer
+
 	// readsFollowers is set once the client has read a partition that this node follows.
 	readsFollowers bool
 	// checkedIndex is that of the last image in which these replicas were not behind.
@@ -131,6 +135,8 @@ func (rd *fetchState) close(c stage.Context, sessions *Sessions) {
 	if rd.session != nil && rd.session.ID != 0 {
 		sessions.release(rd.session.ID)
 	}
+	sessions.resize(rd.keptBytes, 0)
+	rd.rereadTimer.Stop()
 	if rd.parked != nil {
 		rd.parked.timer.Stop()
 		rd.parked.remoteTimer.Stop()

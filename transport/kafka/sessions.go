@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/transport/kafka/referral"
 	"github.com/troupe-broker/troupe/transport/kafka/session"
 )
@@ -15,6 +16,9 @@ import (
 type Sessions struct {
 	mu    sync.Mutex
 	slots session.Slots
+	// bytes is the memory of all sessions' partitions, and bytesMax its limit; 0: there is none.
+	bytes, bytesMax int64
+	refusals        int64
 	// handovers are the only other state that passes from one connection to the next.
 	handovers referral.Handovers
 }
@@ -22,6 +26,31 @@ type Sessions struct {
 // NewSessions returns that many slots (max.incremental.fetch.session.cache.slots). 0 turns sessions
 // off.
 func NewSessions(slots int) *Sessions { return &Sessions{slots: session.Slots{Max: slots}} }
+
+// LimitMemory bounds what connections keep of their partitions. It is called before they begin.
+func (s *Sessions) LimitMemory(bytes int64) { s.bytesMax = bytes }
+
+// resize changes what a connection holds, unless that exceeds the limit.
+func (s *Sessions) resize(from, to int64) bool {
+	if s == nil || from == to {
+		return true
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if to > from && s.bytesMax > 0 && s.bytes+to-from > s.bytesMax {
+		s.refusals++
+		return false
+	}
+	s.bytes += to - from
+	return true
+}
+
+// Uses returns how full the share of the sessions is.
+func (s *Sessions) Uses() []shares.Use {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return []shares.Use{{Share: shares.FetchSessions, Bytes: s.bytes, BytesMax: s.bytesMax, Waits: s.refusals}}
+}
 
 // SessionEvicted notifies a connection that its fetch session has lost its slot.
 type SessionEvicted struct{ ID int32 }

@@ -170,7 +170,7 @@ func TestIndexesForExcerptsAreBounded(t *testing.T) {
 	for i := range int32(5000) {
 		get(i % 1000)
 	}
-	if kept := len(indexes.byKey); loads != kept || kept*index.Bytes() > batchIndexBytesMax {
+	if kept := len(indexes.byKey); loads != kept || kept*index.Bytes() > indexes.bytesMax() {
 		t.Errorf("%d indexes of %d bytes were loaded, and %d are kept", loads, index.Bytes(), kept)
 	}
 	now = now.Add(batchIndexBusy)

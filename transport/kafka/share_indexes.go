@@ -1,21 +1,18 @@
 package kafka
 
 import (
+	"cmp"
 	"container/list"
 	"sync"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/transport/kafka/excerpt"
 )
 
 const (
-	// batchIndexBytesMax is the memory for all indexes of a node. No batch is indexed while more
-	// than batchIndexBytesBusy of it are in use: indexes that evict each other would cost more than
-	// sending whole batches.
-	batchIndexBytesMax  = 64 << 20
-	batchIndexBytesBusy = 48 << 20
 	// An index counts as in use for batchIndexBusy, and is kept for batchIndexKept.
 	batchIndexBusy = time.Second
 	batchIndexKept = 5 * time.Minute
@@ -31,7 +28,11 @@ type batchIndexes struct {
 	// order has each *keptIndex, the least recently used first.
 	order list.List
 	bytes int
+	// limit is the memory for all indexes of the node; 0: the most that the share can be.
+	limit int
 }
+
+func (b *batchIndexes) bytesMax() int { return cmp.Or(b.limit, int(shares.BatchIndexes.Max)) }
 
 // batchKey identifies a batch's bytes on any tier. Compaction and truncation change the header.
 type batchKey struct {
@@ -72,8 +73,9 @@ func (b *batchIndexes) use(now time.Time, key batchKey) *list.Element {
 		b.order.MoveToBack(e)
 		return e
 	}
-	b.evict(batchIndexBytesBusy, now, batchIndexBusy)
-	if b.bytes > batchIndexBytesBusy {
+	busyMax := b.bytesMax() / 4 * 3 // indexes that evict each other cost more than whole batches
+	b.evict(busyMax, now, batchIndexBusy)
+	if b.bytes > busyMax {
 		return nil
 	}
 	if b.byKey == nil {
@@ -95,7 +97,7 @@ func (b *batchIndexes) account(e *list.Element) {
 	default:
 		kept.bytes += kept.index.Bytes()
 		b.bytes += kept.index.Bytes()
-		b.evict(batchIndexBytesMax, kept.usedAt, 0)
+		b.evict(b.bytesMax(), kept.usedAt, 0)
 	}
 }
 

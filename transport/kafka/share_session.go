@@ -25,6 +25,9 @@ func NewShareSessions(l setting.Layers) *ShareSessions {
 	return &ShareSessions{most: l.Number("group.share.max.share.sessions")}
 }
 
+// LimitMemory bounds the indexes of batches. It is called before the first session begins.
+func (s *ShareSessions) LimitMemory(bytes int64) { s.indexes.limit = int(bytes) }
+
 func (s *ShareSessions) acquire() bool {
 	if s.count.Add(1) > s.most {
 		s.release()

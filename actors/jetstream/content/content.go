@@ -3,7 +3,6 @@ package content
 import (
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -23,9 +22,8 @@ type Content struct {
 	// leading is set by Lead.
 	leading bool
 
-	// ids are the message ids of the duplicate window, and idOrder the same from the oldest on.
-	ids     map[string]uint64
-	idOrder []messageID
+	// idRuns divide the duplicate window, from its oldest message id on. The index has the ids.
+	idRuns []idRun
 	// IDsFrom is saved with the index. No record before it has an id in the duplicate window.
 	IDsFrom uint64
 	// LastID is the message id of the last message; empty if it had none.
@@ -46,12 +44,6 @@ type Content struct {
 	CopiedFrom map[string]string
 }
 
-type messageID struct {
-	id       string
-	sequence uint64
-	time     int64
-}
-
 // Record is a record of the log as a message.
 type Record struct {
 	Sequence uint64
@@ -68,7 +60,8 @@ type Record struct {
 // New returns an empty content. first is the lowest sequence that may follow.
 func New(c server.StreamConfig, first uint64, files index.Files) *Content {
 	files.History = historyOf(&c)
-	return &Content{Index: index.New(first, files), Config: c, ids: map[string]uint64{}, ages: ages{markers: map[uint64]bool{}}, schedules: newSchedules(), Copied: map[string]uint64{}, CopiedFrom: map[string]string{}}
+	return &Content{Index: index.New(first, files), Config: c, ages: ages{markers: map[uint64]bool{}},
+		schedules: newSchedules(), Copied: map[string]uint64{}, CopiedFrom: map[string]string{}}
 }
 
 // Apply adds a record, and removes what it replaces or what exceeds the limits.
@@ -119,45 +112,6 @@ func (c *Content) rememberCopy(header string) {
 		c.Copied[source] = sequence
 		c.CopiedFrom[source] = strings.Join(f[min(5, len(f)):], " ")
 	}
-}
-
-// Remember adds a record's message id, if it has one, to the duplicate window.
-func (c *Content) Remember(r *Record) {
-	id := Value(r.Headers, server.JSMsgId)
-	c.LastID = id
-	if id != "" && c.Config.Duplicates > 0 {
-		c.lastIDTime = max(c.lastIDTime, r.Time)
-		c.ids[id] = r.Sequence
-		c.idOrder = append(c.idOrder, messageID{id, r.Sequence, r.Time})
-	}
-}
-
-// ForgetIDs forgets the message ids from before the duplicate window.
-func (c *Content) ForgetIDs(now time.Time) {
-	oldest := now.Add(-c.Config.Duplicates).UnixMilli()
-	for len(c.idOrder) > 0 && c.idOrder[0].time < oldest {
-		if first := c.idOrder[0]; c.ids[first.id] == first.sequence {
-			delete(c.ids, first.id)
-		}
-		c.idOrder = c.idOrder[1:]
-	}
-}
-
-// FirstID returns the sequence of the first message with an id in the duplicate window, or the next
-// sequence.
-func (c *Content) FirstID(now time.Time) uint64 {
-	c.ForgetIDs(now)
-	if len(c.idOrder) == 0 {
-		return c.NextSequence()
-	}
-	return c.idOrder[0].sequence
-}
-
-// Duplicate returns the sequence of the message with this id, if the duplicate window has one.
-func (c *Content) Duplicate(id string, now time.Time) (sequence uint64, ok bool) {
-	c.ForgetIDs(now)
-	sequence, ok = c.ids[id]
-	return sequence, ok
 }
 
 func (c *Content) removeOne(removed []index.Message, sequence uint64) []index.Message {

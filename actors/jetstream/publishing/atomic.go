@@ -1,6 +1,7 @@
 package publishing
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strconv"
@@ -94,7 +95,8 @@ func (p *Publisher[R]) addAtomic(v *View, d *draft[R], b *atomicBatch, reply str
 	check := d.state.Atomic()
 	for i := range b.Messages {
 		m := &b.Messages[i]
-		if err := check.Admit(&m.Message, p.ids[m.header(server.JSMsgId)] != nil, v.Now); err != nil {
+		id := m.header(server.JSMsgId)
+		if err := cmp.Or(check.Admit(&m.Message, p.ids[id] != nil, v.Now), p.checkIDRoom(v, id)); err != nil {
 			p.refuseAtomic(v, reply, err)
 			return
 		}

@@ -163,7 +163,7 @@ func (p *Publisher[R]) addEntry(v *View, d *draft[R], e *entry[R], refusal *serv
 		p.addCopies(v, d, e.upstream, e.verdict)
 	case p.isDropped(v, m), p.isDuplicate(v, m), m.marker && d.state.LastOf(m.Subject) > 0:
 	default:
-		refusal = cmp.Or(e.verdict.refusal, refusal)
+		refusal = cmp.Or(e.verdict.refusal, refusal, p.checkIDRoom(v, m.ID))
 		if refusal == nil && m.Counter != nil {
 			refusal = m.count(&d.state)
 		}
@@ -173,6 +173,16 @@ func (p *Publisher[R]) addEntry(v *View, d *draft[R], e *entry[R], refusal *serv
 		}
 		p.add(d, m)
 	}
+}
+
+// checkIDRoom refuses a new id that the duplicate window cannot keep. Forgetting an older one
+// instead would store that message twice if its publisher retries.
+func (p *Publisher[R]) checkIDRoom(v *View, id string) *server.ApiError {
+	if id == "" || !v.FullOfIDs {
+		return nil
+	}
+	p.effects().RefusedIDs++
+	return server.NewJSStreamTooManyRequestsError()
 }
 
 // add adds a message to the record batch.

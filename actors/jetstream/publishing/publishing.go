@@ -79,6 +79,8 @@ type View struct {
 	Deposed bool
 	// Incomplete is set while Content lacks records from before this leader.
 	Incomplete bool
+	// FullOfIDs is set while the duplicate window has no memory for new IDs.
+	FullOfIDs bool
 	// QueueMax is the node's limit for its queues, and OthersQueued what its other streams have
 	// queued. Both are read only while Backlog is above 0.
 	QueueMax, OthersQueued int
@@ -102,8 +104,9 @@ type Effects[R any] struct {
 	Abandoned []Abandoned
 	// Send are messages for clients.
 	Send []message.NATSMessage
-	// Refused is how many messages were refused, with or without a response.
-	Refused int
+	// Refused is how many messages were refused, with or without a response. RefusedIDs of them
+	// found the duplicate window full.
+	Refused, RefusedIDs int
 	// Load are messages to read and pass to CounterLoaded.
 	Load []CounterMessage
 	// Append is a batch for the partition. Requested must be the next call.

@@ -10,3 +10,7 @@ func (l Layers) Share(s *shares.Share, limit int64) int64 {
 	}
 	return s.Of(limit)
 }
+
+// FollowsLimit reports whether a setting of memory was left alone, so that a share of the node's
+// limit may lower it.
+func (l Layers) FollowsLimit(name string) bool { return !l.isSet(name) }

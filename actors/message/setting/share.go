@@ -29,7 +29,9 @@ type Share struct {
 	// CopiesRecords: a dead letter has its record's key, value and headers.
 	CopiesRecords bool
 	IndexBytesMax int64
-	Index         ShareIndex
+	// IndexFollowsLimit is set if the node's share for all indexes applies too.
+	IndexFollowsLimit bool
+	Index             ShareIndex
 }
 
 // ShareIndex has the settings that decide what is read from the log. After a change, the backlog
@@ -90,17 +92,18 @@ func ShareFrom(own map[string]string, l Layers, level int) Share {
 		DeliveryLimit: int(deliveryLimit.effective(l, own)),
 		LocksMax: int(within("share.partition.max.record.locks",
 			"group.share.min.partition.max.record.locks", "group.share.max.partition.max.record.locks")),
-		Renews:           isTrue(text("share.renew.acknowledge.enable")),
-		KeepAlive:        Duration(number(text("share.record.lock.keepalive.max.ms"))),
-		Paused:           isTrue(text("share.paused")),
-		HoldsRetention:   isTrue(text("share.retention.hold.enable")),
-		RemovalLetters:   wantsRemovalLetters(own, level),
-		StartAge:         startAge(text("share.auto.offset.reset")),
-		BackoffMillis:    number(text("share.retry.backoff.ms")),
-		BackoffMaxMillis: number(text("share.retry.backoff.max.ms")),
-		DeadLetterTopic:  text(DeadLetterTopic),
-		CopiesRecords:    isTrue(text("errors.deadletterqueue.copy.record.enable")),
-		IndexBytesMax:    l.Number("group.share.index.max.bytes"),
+		Renews:            isTrue(text("share.renew.acknowledge.enable")),
+		KeepAlive:         Duration(number(text("share.record.lock.keepalive.max.ms"))),
+		Paused:            isTrue(text("share.paused")),
+		HoldsRetention:    isTrue(text("share.retention.hold.enable")),
+		RemovalLetters:    wantsRemovalLetters(own, level),
+		StartAge:          startAge(text("share.auto.offset.reset")),
+		BackoffMillis:     number(text("share.retry.backoff.ms")),
+		BackoffMaxMillis:  number(text("share.retry.backoff.max.ms")),
+		DeadLetterTopic:   text(DeadLetterTopic),
+		CopiesRecords:     isTrue(text("errors.deadletterqueue.copy.record.enable")),
+		IndexBytesMax:     l.Number("group.share.index.max.bytes"),
+		IndexFollowsLimit: l.FollowsLimit("group.share.index.max.bytes"),
 		Index: ShareIndex{
 			ReadCommitted:  text("share.isolation.level") == "read_committed",
 			Priority:       isTrue(text("share.priority.enable")),

@@ -65,7 +65,10 @@ var brokerOwn = []Setting{
 	{Name: "nats.websocket.origins", Type: List, Default: "", TroupeOnly: true,
 		Doc: "Websites whose pages may connect to nats.websocket.listener, for example https://shop.example. * allows all. Empty allows only pages of the same host and port."},
 	{Name: "nats.subjects.memory.bytes", Type: Int, Default: "67108864", Min: 1, MinSet: true, TroupeOnly: true,
-		Doc: "Memory that each stream uses for the state of its subjects, about 30 bytes and the key for each. Above it, the states are written to files beside the log. New subjects take more memory while that happens, or while the disk is full."},
+		Doc: "Memory that each stream uses for the state of its subjects, about 30 bytes and the key for each. " +
+			"Above it, the states are written to files beside the log. New subjects take more memory while " +
+			"that happens, or while the disk is full. Unless it is set, all streams together also stay within " +
+			"a quarter of memory.limit.bytes."},
 	{Name: "nats.leaf.listener", Type: String, Default: "", TroupeOnly: true,
 		Doc: "Address at which other NATS servers connect as leaf nodes, HOST:PORT. It needs nats.listener. Empty switches it off."},
 	{Name: "nats.security.protocol", Type: String, Default: "PLAINTEXT", Valid: SecurityProtocols, TroupeOnly: true,
@@ -82,7 +85,7 @@ var brokerOwn = []Setting{
 			"with TLS. If none authenticates, it follows the first listener."},
 	{Name: "registry.max.bytes", Type: Long, Default: "536870912", Min: 1, MinSet: true, TroupeOnly: true,
 		Doc: "Memory that the schemas may take on each node. At this limit, the registry accepts no changes " +
-			"except deletions."},
+			"except deletions. Unless it is set, it is at most a sixth of memory.limit.bytes."},
 	{Name: "mirror.secret.dirs", Type: List, Default: "/etc/troupe/mirror-secrets", TroupeOnly: true,
 		Doc: "Directories whose files a mirror may use to log in to its source. Anyone who may create mirrors " +
 			"can send them to mirror.secret.hosts. See docs/operate/from-hosted-kafka.md."},

@@ -39,7 +39,9 @@ var brokerQueues = []Setting{
 	{Name: "group.share.max.share.sessions", Type: Int, Default: "2000", Min: 1, MinSet: true,
 		Doc: "Maximum number of share sessions of a node. Each member has one at every node that it fetches from."},
 	{Name: "group.share.index.max.bytes", Type: Long, Default: "134217728", Min: 1 << 20, MinSet: true, TroupeOnly: true,
-		Doc: "Memory for the priorities, times and keys of one share group's backlog in one partition. Later records wait until it has room."},
+		Doc: "Memory for the priorities, times and keys of one share group's backlog in one partition. " +
+			"Later records wait until it has room. Unless it is set, all groups together also stay within " +
+			"an eighth of memory.limit.bytes."},
 	{Name: DeadLetterPrefix, Type: String, Default: "dlq.", Dynamic: ClusterWide,
 		Doc: "Text with which the name of a share group's dead-letter topic must begin. Empty allows any name."},
 	{Name: DeadLetterAutoCreate, Type: Boolean, Default: "false", Dynamic: ClusterWide,

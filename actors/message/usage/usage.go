@@ -26,6 +26,8 @@ type Node struct {
 	Producers        *Producers
 	Groups           *Coordinators
 	TransactionalIDs *Coordinators
+	// StreamIndexes and QueueIndexes refuse nothing themselves. Their holders keep to what is allowed.
+	StreamIndexes, QueueIndexes *shares.Pool
 }
 
 // New returns empty ledgers for a node with a memory limit; zero stands for 1 GiB.
@@ -38,6 +40,8 @@ func New(l setting.Layers, memoryBytes int64) *Node {
 		Producers:        NewProducers(limit(shares.Producers), l.Millis("producer.id.protection.ms")),
 		Groups:           NewCoordinators(limit(shares.Groups)),
 		TransactionalIDs: NewCoordinators(limit(shares.TransactionalIDs)),
+		StreamIndexes:    shares.NewPool(shares.StreamIndexes, shares.StreamIndexes.Of(memory)),
+		QueueIndexes:     shares.NewPool(shares.QueueIndexes, shares.QueueIndexes.Of(memory)),
 	}
 }
 

@@ -27,7 +27,7 @@ const deadBytes = 2
 // be repeated after the next Index or FinishDead. A dry run counts unread offsets as records.
 func (q *Queue) Purge(now int64, m *message.ChangeShare) message.ShareChanged {
 	out := message.ShareChanged{End: m.Offset}
-	if !m.DryRun && !m.Discard && deadBytes*q.pages.sizes[dead] > q.settings.IndexBytesMax/2 {
+	if !m.DryRun && !m.Discard && deadBytes*q.pages.sizes[dead] > q.indexBytesMax()/2 {
 		out.More = true
 		return out
 	}

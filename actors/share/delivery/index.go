@@ -35,7 +35,20 @@ func (q *Queue) Unindexed() int64 {
 // whose end would free some.
 func (q *Queue) IndexFull() bool {
 	n := &q.pages.sizes
-	return q.pages.bytes+keyBytes*int64(len(q.lastOfKey)) >= q.settings.IndexBytesMax && n[ready]+n[delayed]+n[blocked] > 0
+	return q.IndexBytes() >= q.indexBytesMax() && n[ready]+n[delayed]+n[blocked] > 0
+}
+
+// IndexBytes returns about how much memory the index takes.
+func (q *Queue) IndexBytes() int64 { return q.pages.bytes + keyBytes*int64(len(q.lastOfKey)) }
+
+// SetAllowance notes how much of the node's memory the index may take.
+func (q *Queue) SetAllowance(bytes int64) { q.allowance = bytes }
+
+func (q *Queue) indexBytesMax() int64 {
+	if q.settings.IndexFollowsLimit && q.allowance > 0 {
+		return min(q.settings.IndexBytesMax, q.allowance)
+	}
+	return q.settings.IndexBytesMax
 }
 
 // WantsRecords reports whether more of the log should be indexed. An addition needs the whole

@@ -42,6 +42,9 @@ import (
 
 // Queue is the state of one share group in one partition.
 type Queue struct {
+	// allowance is the index's part of the node's memory; 0: it has no limit but its setting.
+	allowance int64
+
 	group    string
 	settings setting.Share
 	// level is the cluster's. It decides what can be stored.

@@ -24,6 +24,18 @@ var (
 	RemoteCache = ofNode(Share{Name: "remote_cache", Divisor: 8, Min: 16 * mib, Max: 128 * mib,
 		Setting: "remote.storage.cache.bytes",
 		Holds:   "records that were read from the object store", WhenFull: "the oldest are dropped"})
+	StreamIndexes = ofNode(Share{Name: "stream_indexes", Divisor: 4,
+		Holds:    "the subjects, message IDs and indexes of JetStream streams",
+		WhenFull: "they move to files, and new message IDs may get error 10167 (429)"})
+	QueueIndexes = ofNode(Share{Name: "queue_indexes", Divisor: 8,
+		Holds: "the priorities, times and keys of queued records", WhenFull: "later records wait"})
+	BatchIndexes = ofNode(Share{Name: "batch_indexes", Divisor: 32, Max: 64 * mib,
+		Holds: "indexes of the batches that queues deliver in parts", WhenFull: "workers get whole batches"})
+	FetchSessions = ofNode(Share{Name: "fetch_sessions", Divisor: 8,
+		Holds:    "the partitions that consumers fetch, at 1 KiB for each consumer and partition",
+		WhenFull: "further consumers get no fetch session, and see new records up to 500 ms later"})
+	Schemas = ofNode(Share{Name: "schemas", Divisor: 6, Max: 512 * mib, Setting: "registry.max.bytes",
+		Holds: "the registry's schemas", WhenFull: "new schemas get error 42205"})
 	ParsedSchemas = ofNode(Share{Name: "parsed_schemas", Divisor: 16, Max: 256 * mib,
 		Holds: "parsed schemas", WhenFull: "schemas are parsed again"})
 	Tails = ofNode(Share{Name: "tails", Divisor: 32,
