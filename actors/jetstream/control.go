@@ -208,6 +208,11 @@ func (s *Stream) removed(c stage.Context, all []index.Message) {
 	}
 }
 
+// removals returns removed for messages that come one at a time.
+func (s *Stream) removals(c stage.Context) content.Sink {
+	return func(m index.Message) { s.removed(c, []index.Message{m}) }
+}
+
 // replaced reports a message to the consumers that a later one with its key has replaced.
 func (s *Stream) replaced(c stage.Context, m index.Message) {
 	if s.active {

@@ -44,15 +44,25 @@ func (r *replica) replacesByKey() bool {
 
 // deleteForGood removes messages and stores that. then is called when it is stored.
 func (s *Stream) deleteForGood(c stage.Context, all []index.Message, then func(c stage.Context)) {
+	deleted := index.SequenceSet{}
 	for _, m := range all {
-		s.deleted.Note(m.Sequence)
-		s.index.unsure[m.Sequence] = true
+		s.noteDeleted(c, m, deleted)
 	}
-	s.removed(c, all)
+	s.storeDeleted(c, deleted, then)
+}
+
+// noteDeleted adds a message that a client has removed to a set for storeDeleted.
+func (s *Stream) noteDeleted(c stage.Context, m index.Message, deleted index.SequenceSet) {
+	s.deleted.Note(m.Sequence)
+	s.index.unsure.Add(m.Sequence)
+	deleted.Add(m.Sequence)
+	s.removed(c, []index.Message{m})
+}
+
+// storeDeleted stores the deletion of messages, and calls then afterwards.
+func (s *Stream) storeDeleted(c stage.Context, deleted index.SequenceSet, then func(c stage.Context)) {
 	s.save(c, func(c stage.Context) {
-		for _, m := range all {
-			delete(s.index.unsure, m.Sequence)
-		}
+		s.index.unsure.Subtract(deleted)
 		if then != nil {
 			then(c)
 		}

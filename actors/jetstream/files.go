@@ -27,7 +27,7 @@ type streamIndex struct {
 	content *content.Content
 	// unsure are deleted messages that exist again if the leader changes now: their deletion is not
 	// stored yet.
-	unsure map[uint64]bool
+	unsure index.SequenceSet
 	follow follow
 	saver  indexSaver
 	copier indexCopier

@@ -351,7 +351,7 @@ func (s *Stream) apply(c stage.Context, r *Record, now time.Time) {
 		Headers: r.Headers, FromKafka: r.fromKafka}
 	noted := s.index.content.Arrive(&next, now, !s.replica.agesByArrival())
 	r.Time = next.Time
-	added, removed := s.index.content.Apply(&next)
+	added, removed := s.index.content.Apply(&next, s.removals(c))
 	s.arrived(c, &next, noted)
 	if len(removed) == 1 && removed[0].Subject == r.Subject && s.replica.replacesByKey() {
 		s.replaced(c, removed[0])
@@ -388,10 +388,10 @@ func (r *replica) firstOffset(b logview.Bounds) int64 {
 func (s *Stream) dropBefore(c stage.Context, start int64) {
 	s.index.setLogStart(start)
 	if uint64(start) >= s.index.content.NextSequence() {
-		s.removed(c, s.index.content.RemoveMatching(nil, 0, 0))
+		s.index.content.RemoveMatching(nil, 0, 0, s.removals(c))
 		s.index.content.Skip(uint64(start) + 1)
 	} else if m, ok := s.index.content.Next(0, nil); ok && int64(m.Sequence) <= start {
-		s.removed(c, s.index.content.RemoveMatching(nil, uint64(start)+1, 0))
+		s.index.content.RemoveMatching(nil, uint64(start)+1, 0, s.removals(c))
 	}
 }
 

@@ -294,11 +294,15 @@ func (s *Stream) purge(c stage.Context, q *apiRequest, ask *server.JSApiStreamPu
 	if err := checkPurge(imageOf(c), s.replica.leadership.TopicName, ask.Subject); err != nil {
 		return nil, server.NewJSStreamPurgeFailedError(err)
 	}
-	gone := s.index.content.RemoveMatching(lookup.Filters(ask.Subject), ask.Sequence, ask.Keep)
+	gone, count := index.SequenceSet{}, uint64(0)
+	s.index.content.RemoveMatching(lookup.Filters(ask.Subject), ask.Sequence, ask.Keep, func(m index.Message) {
+		s.noteDeleted(c, m, gone)
+		count++
+	})
 	first := s.index.content.State().First
-	s.deleteForGood(c, gone, func(c stage.Context) {
+	s.storeDeleted(c, gone, func(c stage.Context) {
 		s.consumers.purged(c, first)
-		q.respond(c, &server.JSApiStreamPurgeResponse{ApiResponse: q.header(), Success: true, Purged: uint64(len(gone))})
+		q.respond(c, &server.JSApiStreamPurgeResponse{ApiResponse: q.header(), Success: true, Purged: count})
 	})
 	return nil, nil
 }
@@ -367,7 +371,7 @@ func (s *Stream) deleteMessage(c stage.Context, q *apiRequest, ask *server.JSApi
 	case ask.Seq < first:
 		err = server.NewJSStreamMsgDeleteFailedError(server.ErrStoreMsgNotFound)
 	}
-	if s.index.unsure[ask.Seq] { // the client repeats a deletion that is not stored yet
+	if s.index.unsure.Has(ask.Seq) { // the client repeats a deletion that is not stored yet
 		s.save(c, func(c stage.Context) { q.refuse(c, err) })
 		return nil, nil
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/jetstream/consumer"
+	"github.com/troupe-broker/troupe/actors/jetstream/content"
 	"github.com/troupe-broker/troupe/actors/jetstream/copying"
 	"github.com/troupe-broker/troupe/actors/jetstream/deletion"
 	"github.com/troupe-broker/troupe/actors/jetstream/publishing"
@@ -15,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/registry/validation"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/internal/memory/shares"
+	"github.com/troupe-broker/troupe/persistence/index"
 )
 
 // Options configure a stream.
@@ -110,7 +112,7 @@ func (s *Stream) connectParts() {
 	s.asked = openRequests{}
 	s.remote = remoteReader{replica: &s.replica, asked: s.asked, warnAt: &s.carried.remoteWarnAt}
 	s.index = streamIndex{replica: &s.replica, asked: s.asked, remote: &s.remote, saver: s.index.saver, copier: s.index.copier,
-		blockSize: s.options.IndexBlock, memory: s.carried.memory, unsure: map[uint64]bool{}}
+		blockSize: s.options.IndexBlock, memory: s.carried.memory, unsure: index.SequenceSet{}}
 	s.reader = reader{replica: &s.replica, outbox: &s.outbox, remote: &s.remote, index: &s.index, agenda: &s.consumers.agenda}
 	s.consumers = consumers{replica: &s.replica, outbox: &s.outbox, saver: &s.saver, index: &s.index, reader: &s.reader,
 		byName: map[string]*consumer.Consumer{}, agenda: newAgenda(), advisor: advisor{&s.replica, map[string]advised{}}}
@@ -263,7 +265,7 @@ func (s *Stream) activate(c stage.Context) {
 	s.active = true
 	s.restoreArrivals(c)
 	s.noteMissed(c)
-	s.removed(c, s.index.content.Lead())
+	s.index.content.Lead(s.removals(c))
 	s.consumers.advisor.leaderElected(c, s.consumers.byName)
 	s.transfers.watchRestore(c)
 	s.setTransforms()
@@ -301,7 +303,7 @@ func (s *Stream) updateConfig(c stage.Context) {
 	}
 	if !s.active {
 		s.replica.definition = next
-		s.index.content.SetConfig(next.Stream)
+		s.index.content.SetConfig(next.Stream, content.Discard)
 		return
 	}
 	s.setDefinition(c, next)
@@ -315,7 +317,7 @@ func (s *Stream) setDefinition(c stage.Context, next config.Definition) {
 	}
 	replacedByKey, retention := s.replica.definition.Stream.MaxMsgsPer == 1, s.replica.definition.Stream.Retention
 	s.replica.definition = next
-	s.removed(c, s.index.content.SetConfig(next.Stream))
+	s.index.content.SetConfig(next.Stream, s.removals(c))
 	if replacedByKey {
 		s.noteMissed(c)
 	}
@@ -338,11 +340,7 @@ func (s *Stream) expire(c stage.Context) {
 		s.alarm.set(c, now.Add(deposedCheck), &timerFired{})
 		return
 	}
-	removed, last := s.index.content.Expired(now, s.replica.leadership.Config.RetentionPauseEnd())
-	s.removed(c, removed)
-	if v := s.view(c); s.publisher.PublishMarkers(&v, last) {
-		s.flush(c)
-	}
+	s.removeExpired(c, now)
 	s.publishScheduled(c)
 	s.applyPublishing(c, s.publisher.Expire(now))
 	for _, k := range s.consumers.agenda.takeDue(now) {
@@ -352,6 +350,21 @@ func (s *Stream) expire(c stage.Context) {
 		}
 	}
 	s.advance(c)
+}
+
+// removeExpired removes the messages that are too old, a part at a time.
+func (s *Stream) removeExpired(c stage.Context, now time.Time) {
+	hasMarkers := false
+	for more := true; more; {
+		removed, last := s.index.content.Expired(now, s.replica.leadership.Config.RetentionPauseEnd())
+		s.removed(c, removed)
+		v := s.view(c)
+		hasMarkers = s.publisher.PublishMarkers(&v, last)
+		more = len(removed) == content.ExpiredMax
+	}
+	if hasMarkers {
+		s.flush(c)
+	}
 }
 
 // advance delivers what can be delivered, and sets the timer for what is due next.

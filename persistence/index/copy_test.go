@@ -56,7 +56,7 @@ func TestTieredIndexEndsAfterRemovedMessages(t *testing.T) {
 	saveTiered(t, x)
 	wantSaved(t, files, sameEpoch, 10, 29)
 	wantSaved(t, files, func(sequence uint64) int32 { return 3 + int32(sequence/20) }, 10, 10)
-	x.RemoveAll()
+	x.RemoveAll(func(Message) {})
 	saveTiered(t, x)
 	wantSaved(t, files, sameEpoch, 0, 29)
 }

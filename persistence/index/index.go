@@ -274,20 +274,19 @@ func (x *Index) RemoveFirst(text string) Message {
 	return m
 }
 
-// RemoveAll removes all messages and returns them. It looks no subject up.
-func (x *Index) RemoveAll() []Message {
-	removed := make([]Message, 0, x.messages)
+// RemoveAll removes all messages, and passes each to removed, which must not use the index. It
+// looks no subject up.
+func (x *Index) RemoveAll(removed func(Message)) {
 	for _, b := range x.blocks {
 		for i := 0; b.live > 0; i++ {
 			if !b.isRemoved(i) {
 				m := x.message(b, i)
 				x.removeEntry(b, i, m.Size)
-				removed = append(removed, m)
+				removed(m)
 			}
 		}
 	}
 	x.subjects.clear()
-	return removed
 }
 
 func (x *Index) removeEntry(b *block, i int, size uint32) {

@@ -160,7 +160,8 @@ func (m *model) step(t *rapid.T, x *Index, files Files, subjects []string) *Inde
 	case step == 9:
 		return m.reopen(t, x, files)
 	case step == 10 && rapid.IntRange(0, 3).Draw(t, "remove all") == 0:
-		removed := x.RemoveAll()
+		var removed []Message
+		x.RemoveAll(func(m Message) { removed = append(removed, m) })
 		if !slices.EqualFunc(removed, exists, func(one Message, sequence uint64) bool { return one.Sequence == sequence }) {
 			t.Fatalf("%v were removed, want %v", removed, exists)
 		}
@@ -169,7 +170,7 @@ func (m *model) step(t *rapid.T, x *Index, files Files, subjects []string) *Inde
 	return x
 }
 
-func save(t *rapid.T, x *Index, unsure map[uint64]bool) {
+func save(t *rapid.T, x *Index, unsure SequenceSet) {
 	s := x.Save(SaveOptions{Extra: []byte("extra"), Epoch: epochOf, Unsure: unsure})
 	err := s.Run()
 	x.Saved(s)
@@ -183,10 +184,10 @@ func epochOf(sequence uint64) int32 { return int32(sequence / 100) }
 // reopen opens the saved index, and adds what it does not have from the log. Some of the removed
 // messages are unsure: they exist again after that.
 func (m *model) reopen(t *rapid.T, x *Index, files Files) *Index {
-	unsure := map[uint64]bool{}
+	unsure := SequenceSet{}
 	for sequence := range m.added {
 		if b, i := x.entryOf(sequence); b != nil && b.isRemoved(i) && sequence%5 == 0 {
-			unsure[sequence] = true
+			unsure.Add(sequence)
 		}
 	}
 	save(t, x, unsure)
@@ -201,7 +202,7 @@ func (m *model) reopen(t *rapid.T, x *Index, files Files) *Index {
 	} else if string(extra) != "extra" {
 		t.Fatalf("extra is %q", extra)
 	}
-	for sequence := range unsure {
+	for sequence := range unsure.All() {
 		m.subjects[sequence] = m.added[sequence]
 	}
 	for sequence, n := range notes {

@@ -68,7 +68,7 @@ type SaveOptions struct {
 	// Epoch returns the leader epoch of a message.
 	Epoch func(sequence uint64) int32
 	// Unsure are removed messages that exist again if the index is opened.
-	Unsure map[uint64]bool
+	Unsure SequenceSet
 	// Tiered is set if the records after the last block may leave the disk.
 	Tiered bool
 }
@@ -116,8 +116,8 @@ func (x *Index) Save(o SaveOptions) *Saving {
 			unwritten = b
 		}
 		removed := slices.Clone(b.removed)
-		for _, i := range unsure[b] {
-			removed[i/64] &^= 1 << (i % 64)
+		for i, word := range unsure[b] {
+			removed[i] &^= word
 		}
 		s.blocks = append(s.blocks, unwritten)
 		s.list.Blocks = append(s.list.Blocks, listed{File: b.file, First: b.first, Last: b.last, Bytes: b.bytes, Count: b.count, MaxTime: b.maxTime, LastTime: b.lastTime,
@@ -130,19 +130,25 @@ func (x *Index) Save(o SaveOptions) *Saving {
 	return s
 }
 
-// entriesOf returns the entries of removed messages by their blocks. Some may be forgotten.
-func (x *Index) entriesOf(sequences map[uint64]bool) map[*block][]int {
-	all := map[*block][]int{}
-	for sequence := range sequences {
-		if b, i := x.entryOf(sequence); b != nil && b.isRemoved(i) {
-			all[b] = append(all[b], i)
+// entriesOf returns the entries of removed messages by their blocks, as bits like those of
+// block.removed. Some may be forgotten.
+func (x *Index) entriesOf(sequences SequenceSet) map[*block][]uint64 {
+	all := map[*block][]uint64{}
+	for sequence := range sequences.All() {
+		b, i := x.entryOf(sequence)
+		if b == nil || !b.isRemoved(i) {
+			continue
 		}
+		if all[b] == nil {
+			all[b] = make([]uint64, len(b.removed))
+		}
+		all[b][i/64] |= 1 << (i % 64)
 	}
 	return all
 }
 
 // dropEmpty forgets the blocks that have no message, except for those that are needed.
-func (x *Index) dropEmpty(needed map[*block][]int) {
+func (x *Index) dropEmpty(needed map[*block][]uint64) {
 	x.blocks = slices.DeleteFunc(x.blocks, func(b *block) bool {
 		empty := b.live == 0 && b.names != nil && needed[b] == nil
 		if empty {
@@ -167,7 +173,7 @@ const mergeMax = 4
 
 // merge joins neighbours with few messages, except for blocks that are needed. Without it, one old
 // message could keep a whole block.
-func (x *Index) merge(needed map[*block][]int) {
+func (x *Index) merge(needed map[*block][]uint64) {
 	merged := 0
 	for i := 0; i+1 < len(x.blocks) && merged < mergeMax; i++ {
 		a, b := x.blocks[i], x.blocks[i+1]

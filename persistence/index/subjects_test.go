@@ -171,7 +171,7 @@ func TestSubjectsStayWithinTheirLimit(t *testing.T) {
 	saveAll(t, x)
 	checkNoGarbage(t, x.subjects)
 
-	x.RemoveAll()
+	x.RemoveAll(func(Message) {})
 	saveAll(t, x)
 	checkNoGarbage(t, x.subjects)
 	if x.subjects.hasSpilled() {

@@ -127,7 +127,7 @@ func (s *scene) appendAdmitted() {
 	for _, m := range s.admitted {
 		sequence := s.content.NextSequence()
 		s.content.Apply(&content.Record{Sequence: sequence, Subject: m.Subject, Size: m.counted(s.rules.Config), Time: m.Time,
-			Headers: m.Headers})
+			Headers: m.Headers}, content.Discard)
 		if m.Counter != nil {
 			s.counters.Stored(m.Subject, sequence, m.Counter)
 		}

@@ -125,6 +125,9 @@ func (c *Content) oldest() (index.Message, bool) {
 	return index.Message{}, false
 }
 
+// ExpiredMax is the most messages that one call of Expired removes.
+const ExpiredMax = 4096
+
 // Expired removes messages that are older than MaxAge or their own time to live. last has the
 // subjects that lost their last message. MaxAge removes nothing before pauseEnd.
 func (c *Content) Expired(now, pauseEnd time.Time) (removed []index.Message, last []string) {
@@ -135,7 +138,7 @@ func (c *Content) Expired(now, pauseEnd time.Time) (removed []index.Message, las
 			last = append(last, m.Subject)
 		}
 	}
-	for len(c.expiring) > 0 && c.expiring[0].at <= now.UnixMilli() {
+	for len(removed) < ExpiredMax && len(c.expiring) > 0 && c.expiring[0].at <= now.UnixMilli() {
 		if m, ok := c.Get(heap.Pop(&c.expiring).(expiry).sequence); ok {
 			remove(m)
 		}
@@ -143,7 +146,8 @@ func (c *Content) Expired(now, pauseEnd time.Time) (removed []index.Message, las
 	if now.Before(pauseEnd) {
 		return removed, last
 	}
-	for m, ok := c.oldest(); ok && m.Time <= now.Add(-c.Config.MaxAge).UnixMilli(); m, ok = c.oldest() {
+	oldest := now.Add(-c.Config.MaxAge).UnixMilli()
+	for m, ok := c.oldest(); ok && m.Time <= oldest && len(removed) < ExpiredMax; m, ok = c.oldest() {
 		remove(m)
 	}
 	return removed, last

@@ -27,11 +27,11 @@ func TestParseTTL(t *testing.T) {
 // A follower expires nothing. It forgets the notes of replaced messages all the same.
 func TestNotesAreSwept(t *testing.T) {
 	c := New(server.StreamConfig{MaxMsgsPer: 1, AllowMsgTTL: true, MaxAge: time.Hour}, 1, index.Files{})
-	c.Apply(&Record{Sequence: 1, Subject: "lasting", Headers: withHeader(server.JSMessageTTL, "never")})
-	c.Apply(&Record{Sequence: 2, Subject: "short", Headers: withHeader(server.JSMessageTTL, "1s")})
+	c.Apply(&Record{Sequence: 1, Subject: "lasting", Headers: withHeader(server.JSMessageTTL, "never")}, Discard)
+	c.Apply(&Record{Sequence: 2, Subject: "short", Headers: withHeader(server.JSMessageTTL, "1s")}, Discard)
 	kinds := [][]record.Header{withHeader(server.JSMessageTTL, "1h"), withHeader(server.JSMessageTTL, "never"), withHeader(server.JSMarkerReason, "x")}
 	for i := range uint64(10 * sweptNotesMin) {
-		c.Apply(&Record{Sequence: i + 3, Subject: "replaced", Headers: kinds[i%3]})
+		c.Apply(&Record{Sequence: i + 3, Subject: "replaced", Headers: kinds[i%3]}, Discard)
 	}
 	if c.countNotes() > sweptNotesMin {
 		t.Errorf("%d notes for three messages", c.countNotes())
@@ -47,7 +47,7 @@ func TestNotesAreSwept(t *testing.T) {
 
 func TestMaxAgeWaitsForAPause(t *testing.T) {
 	c := New(server.StreamConfig{MaxAge: time.Hour}, 1, index.Files{})
-	c.Apply(&Record{Sequence: 1, Subject: "old"})
+	c.Apply(&Record{Sequence: 1, Subject: "old"}, Discard)
 	pauseEnd := time.UnixMilli(0).Add(5 * time.Hour)
 	if removed, _ := c.Expired(pauseEnd.Add(-1), pauseEnd); removed != nil || !c.Due(pauseEnd).Equal(pauseEnd) {
 		t.Errorf("within the pause, %v are gone, and more is due at %v", removed, c.Due(pauseEnd))
@@ -61,12 +61,15 @@ func TestSchedulesAreDueInOrder(t *testing.T) {
 	const count = 50_000
 	c := New(server.StreamConfig{AllowMsgSchedules: true}, 1, index.Files{})
 	for i := range uint64(count) {
-		c.Apply(&Record{Sequence: i + 1, Subject: fmt.Sprint(i), Headers: withHeader(server.JSSchedulePattern, fmt.Sprintf("@every %ds", count-i))})
+		c.Apply(&Record{Sequence: i + 1, Subject: fmt.Sprint(i),
+			Headers: withHeader(server.JSSchedulePattern, fmt.Sprintf("@every %ds", count-i))}, Discard)
 	}
 	for sequence := uint64(count); sequence > 0; sequence-- {
 		if due := c.DueSchedules(c.Due(time.Time{})); len(due) != 1 || due[0] != sequence {
 			t.Fatalf("%v are due, want %d", due, sequence)
 		}
-		c.Apply(&Record{Sequence: c.NextSequence(), Subject: "target", Headers: append(withHeader(server.JSScheduler, fmt.Sprint(sequence-1)), withHeader(server.JSScheduleNext, server.JSScheduleNextPurge)...)})
+		c.Apply(&Record{Sequence: c.NextSequence(), Subject: "target",
+			Headers: append(withHeader(server.JSScheduler, fmt.Sprint(sequence-1)),
+				withHeader(server.JSScheduleNext, server.JSScheduleNextPurge)...)}, Discard)
 	}
 }

@@ -64,8 +64,10 @@ func New(c server.StreamConfig, first uint64, files index.Files) *Content {
 		schedules: newSchedules(), Copied: map[string]uint64{}, CopiedFrom: map[string]string{}}
 }
 
-// Apply adds a record, and removes what it replaces or what exceeds the limits.
-func (c *Content) Apply(r *Record) (added index.Message, removed []index.Message) {
+// Apply adds a record, and removes what it replaces or what exceeds the limits. The messages
+// that a rollup of the whole stream removes go to rolledUp instead of the result.
+func (c *Content) Apply(r *Record, rolledUp Sink) (added index.Message, removed []index.Message) {
+	collect := func(m index.Message) { removed = append(removed, m) }
 	c.LastID = ""
 	c.noteOrigin(r)
 	features := c.featuresAt(r.Sequence)
@@ -84,20 +86,21 @@ func (c *Content) Apply(r *Record) (added index.Message, removed []index.Message
 	}
 	switch rollup {
 	case server.JSMsgRollupAll:
-		removed = c.RemoveMatching(nil, 0, 0)
+		c.RemoveMatching(nil, 0, 0, rolledUp)
 	case server.JSMsgRollupSubject:
-		removed = c.RemoveMatching([]string{r.Subject}, 0, 0)
+		c.RemoveMatching([]string{r.Subject}, 0, 0, collect)
 	}
 	added = c.Index.Add(r.Sequence, r.Subject, r.Size, r.Time, note)
 	c.addNote(r.Sequence, note)
 	if features.Schedules {
-		removed = c.removeOne(removed, c.applySchedule(r))
+		c.removeOne(c.applySchedule(r), collect)
 	}
-	removed = c.limitSubject(removed, added.Subject)
+	c.limitSubject(added.Subject, collect)
 	if r.Unwanted || c.refusesWhenFull() {
 		return added, removed
 	}
-	return added, c.limitTotals(removed)
+	c.limitTotals(collect)
+	return added, removed
 }
 
 // rememberCopy reads the header of a message that was copied from another stream: the stream, the
@@ -114,18 +117,25 @@ func (c *Content) rememberCopy(header string) {
 	}
 }
 
-func (c *Content) removeOne(removed []index.Message, sequence uint64) []index.Message {
+// Sink gets each message that is removed, and must not use the content. A list of them would not
+// do: retention or a purge may remove a hundred million at once.
+type Sink func(index.Message)
+
+// Discard is the Sink of a replica that reports no removals.
+func Discard(index.Message) {}
+
+func (c *Content) removeOne(sequence uint64, to Sink) {
 	if m, ok := c.Remove(sequence); ok {
-		removed = append(removed, m)
+		to(m)
 	}
-	return removed
 }
 
 // RemoveMatching removes the messages whose subject matches one of the filters: those below the
 // sequence before, or all with 0, but not the last keep of each filter's messages.
-func (c *Content) RemoveMatching(filters []string, before, keep uint64) (removed []index.Message) {
+func (c *Content) RemoveMatching(filters []string, before, keep uint64, to Sink) {
 	if len(filters) == 0 && before == 0 && keep == 0 {
-		return c.RemoveAll()
+		c.RemoveAll(to)
+		return
 	}
 	left := uint64(0)
 	if keep > 0 {
@@ -134,9 +144,9 @@ func (c *Content) RemoveMatching(filters []string, before, keep uint64) (removed
 	for at, selected := uint64(0), c.Select(filters); ; {
 		m, ok := selected.Next(at)
 		if !ok || before > 0 && m.Sequence >= before || keep > 0 && left <= keep {
-			return removed
+			return
 		}
-		removed = c.removeOne(removed, m.Sequence)
+		c.removeOne(m.Sequence, to)
 		at = m.Sequence + 1
 		left--
 	}

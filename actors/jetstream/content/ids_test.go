@@ -57,7 +57,7 @@ func TestIDsInFilesAnswerLikeAMap(t *testing.T) {
 		}
 		all[id] = stored{c.NextSequence(), now}
 		c.Apply(&Record{Sequence: c.NextSequence(), Subject: "s", Time: now.UnixMilli(),
-			Headers: []record.Header{{Key: []byte(server.JSMsgId), Value: []byte(id)}}})
+			Headers: []record.Header{{Key: []byte(server.JSMsgId), Value: []byte(id)}}}, Discard)
 		if step%50 == 0 {
 			mostFiles = max(mostFiles, sortedFiles())
 		}

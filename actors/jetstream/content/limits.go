@@ -13,27 +13,26 @@ import (
 //
 // A limit that refuses new messages removes none here. The stream can be above it because
 // deletions were not stored in time, or through records of Kafka's producers.
-func (c *Content) Lead() (removed []index.Message) {
+func (c *Content) Lead(to Sink) {
 	c.leading = true
 	if !c.Config.DiscardNewPer {
-		removed = c.limitSubjects()
+		c.limitSubjects(to)
 	}
 	if c.Config.Discard != server.DiscardNew {
-		removed = c.limitTotals(removed)
+		c.limitTotals(to)
 	}
-	return removed
 }
 
 // SetConfig installs another configuration, and removes what exceeds its limits. Limits that
 // refuse new messages remove some only when they are lowered.
-func (c *Content) SetConfig(config server.StreamConfig) (removed []index.Message) {
+func (c *Content) SetConfig(config server.StreamConfig, to Sink) {
 	lowers := isLower(config.MaxMsgs, c.Config.MaxMsgs) || isLower(config.MaxBytes, c.Config.MaxBytes)
 	c.Config = config
 	c.SetHistory(historyOf(&config))
-	if c.refusesWhenFull() && !lowers {
-		return c.limitSubjects()
+	c.limitSubjects(to)
+	if lowers || !c.refusesWhenFull() {
+		c.limitTotals(to)
 	}
-	return c.limitTotals(c.limitSubjects())
 }
 
 // isLower compares two limits, which apply if they are positive.
@@ -65,11 +64,11 @@ func (c *Content) subjectLimit() uint64 {
 }
 
 // limitSubjects is limitSubject for all subjects.
-func (c *Content) limitSubjects() (removed []index.Message) {
+func (c *Content) limitSubjects(to Sink) {
 	most := c.subjectLimit()
 	// Each subject has a message. Only those beyond that can bring one above the limit.
 	if all := c.State(); most == 0 || all.Messages-uint64(all.Subjects) < most {
-		return nil
+		return
 	}
 	var full []string
 	c.Subjects(nil, func(name string, s index.Subject) {
@@ -79,29 +78,26 @@ func (c *Content) limitSubjects() (removed []index.Message) {
 	})
 	slices.Sort(full)
 	for _, name := range full {
-		removed = c.limitSubject(removed, name)
+		c.limitSubject(name, to)
 	}
-	return removed
 }
 
-// limitSubject removes a subject's oldest messages above its limit, and appends them to removed.
-func (c *Content) limitSubject(removed []index.Message, name string) []index.Message {
+// limitSubject removes a subject's oldest messages above its limit.
+func (c *Content) limitSubject(name string, to Sink) {
 	for most := c.subjectLimit(); most > 0 && c.Subject(name).Count > most; {
-		removed = append(removed, c.RemoveFirst(name))
+		to(c.RemoveFirst(name))
 	}
-	return removed
 }
 
-// limitTotals removes the oldest messages above the stream's limits, and appends them to removed.
-func (c *Content) limitTotals(removed []index.Message) []index.Message {
+// limitTotals removes the oldest messages above the stream's limits.
+func (c *Content) limitTotals(to Sink) {
 	for c.leading && c.exceeds() {
 		m, ok := c.Next(0, nil)
 		if !ok {
 			break
 		}
-		removed = c.removeOne(removed, m.Sequence)
+		c.removeOne(m.Sequence, to)
 	}
-	return removed
 }
 
 func (c *Content) exceeds() bool {

@@ -1,6 +1,7 @@
 package content
 
 import (
+	"runtime"
 	"slices"
 	"testing"
 
@@ -23,12 +24,36 @@ func TestLimitsWaitForTheLeader(t *testing.T) {
 	} {
 		c := New(test.config, 1, index.Files{})
 		for i := range uint64(5) {
-			c.Apply(&Record{Sequence: i + 1, Subject: "a"})
+			c.Apply(&Record{Sequence: i + 1, Subject: "a"}, Discard)
 		}
 		c.Remove(4)
-		c.Lead()
+		c.Lead(Discard)
 		if got := slices.Collect(c.Sequences(0, 6)); !slices.Equal(got, test.want) {
 			t.Errorf("%s: %v, want %v", name, got, test.want)
+		}
+	}
+}
+
+// Retention removes a whole segment at once, on every replica and again after each start.
+func TestRemovingManyMessagesAllocatesNothingForEach(t *testing.T) {
+	const count = 200_000
+	for name, remove := range map[string]func(*Content, Sink){
+		"all":     func(c *Content, to Sink) { c.RemoveMatching(nil, 0, 0, to) },
+		"before":  func(c *Content, to Sink) { c.RemoveMatching(nil, count, 0, to) },
+		"a limit": func(c *Content, to Sink) { c.SetConfig(server.StreamConfig{MaxMsgs: 1}, to) },
+	} {
+		c := New(server.StreamConfig{}, 1, index.Files{})
+		c.Lead(Discard)
+		for i := range uint64(count) {
+			c.Apply(&Record{Sequence: i + 1, Subject: "a"}, Discard)
+		}
+		var before, after runtime.MemStats
+		removed := 0
+		runtime.ReadMemStats(&before)
+		remove(c, func(index.Message) { removed++ })
+		runtime.ReadMemStats(&after)
+		if bytes := after.TotalAlloc - before.TotalAlloc; removed < count-1 || bytes > count {
+			t.Errorf("%s: %d messages were removed with %d bytes", name, removed, bytes)
 		}
 	}
 }

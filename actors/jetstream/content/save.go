@@ -70,7 +70,7 @@ func Open(config server.StreamConfig, files index.Files, o index.OpenOptions) (*
 	c.kafkaRuns = e.KafkaRuns
 	c.LogStart = e.LogStart
 	c.IDsFrom = e.IDsFrom
-	c.SetConfig(config) // it may be another one than when it was saved
+	c.SetConfig(config, Discard) // it may be another one than when it was saved
 	return c, nil
 }
 

@@ -94,7 +94,8 @@ func (s *scene) play(t *testing.T, l playtest.Line) []string {
 		s.validated(l)
 	case "read":
 		for _, name := range l.Words {
-			v.Content.Apply(&content.Record{Sequence: v.Content.NextSequence(), Subject: name, Size: 1, Time: l.Now.UnixMilli()})
+			v.Content.Apply(&content.Record{Sequence: v.Content.NextSequence(), Subject: name,
+				Size: 1, Time: l.Now.UnixMilli()}, content.Discard)
 		}
 		s.indexReady()
 	default:
@@ -195,7 +196,8 @@ func (s *scene) indexReady() {
 	for b := s.Ready(x); b != nil; b = s.Ready(x) {
 		for i := range b.Messages {
 			m := &b.Messages[i]
-			x.Apply(&content.Record{Sequence: uint64(m.Offset) + 1, Subject: m.Subject, Size: m.size(), Time: m.Time, Headers: m.Headers})
+			x.Apply(&content.Record{Sequence: uint64(m.Offset) + 1, Subject: m.Subject,
+				Size: m.size(), Time: m.Time, Headers: m.Headers}, content.Discard)
 			s.apply(s.Indexed("S", m))
 		}
 		x.Skip(uint64(b.End) + 1)
