@@ -33,7 +33,9 @@ func TestSparkReadsAnEqualCopyInNessie(t *testing.T) {
 		l.await(func() error {
 			l.change()
 			rows, err := spark.TrySQL(query)
-			if err != nil && !strings.Contains(err.Error(), "NOT_FOUND") {
+			// Spark gives a query up if a column changes while it is planned.
+			if err != nil && !strings.Contains(err.Error(), "NOT_FOUND") &&
+				!strings.Contains(err.Error(), "INCOMPATIBLE_TABLE_CHANGE_AFTER_ANALYSIS") {
 				t.Fatal(err)
 			}
 			if len(rows) == 0 {
