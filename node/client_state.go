@@ -62,7 +62,7 @@ func (n *Node) clientStateUses() (all []shares.Use) {
 	for _, s := range readClientState(n.usage, time.Now()) {
 		all = append(all, shares.Use{Share: s.share, Bytes: s.Bytes, BytesMax: s.Limit.Bytes})
 	}
-	return append(all, n.usage.StreamIndexes.Use(), n.usage.QueueIndexes.Use())
+	return append(all, n.usage.StreamIndexes.Use(), n.usage.QueueIndexes.Use(), n.usage.NATSUnacked.Use())
 }
 
 func collectClientState(u *usage.Node, to chan<- prometheus.Metric) {

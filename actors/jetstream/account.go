@@ -143,3 +143,9 @@ func nodeQueues(c stage.Context, own int) (limit, others int) {
 	all, _ := c.Published(message.StreamsAt(c.Self().Node)).(nodeQueued)
 	return limit, max(int(all)-own, 0)
 }
+
+// QueuedBytes returns the bytes of the published messages that wait for the disk on a node.
+func QueuedBytes(views stage.Stage) int {
+	all, _ := views.Published(message.StreamsAt(views.Node())).(nodeQueued)
+	return int(all)
+}

@@ -102,6 +102,9 @@ func (cs *consumers) create(c stage.Context, q *apiRequest, ask *server.CreateCo
 		}
 	}
 	made := consumer.New(cs.replica.name, *k, c.Now(), cs.index.content.Index, d.MaxMsgsPer == 1)
+	if !cs.memory.admits(made) {
+		return nil, false, server.NewJSStreamTooManyRequestsError()
+	}
 	cs.add(made)
 	cs.awaitClients(c, made, false)
 	cs.advisor.consumerCreated(c, k.Name)

@@ -19,6 +19,7 @@ type consumers struct {
 	saver   *saver
 	index   *streamIndex
 	reader  *reader
+	memory  *consumerMemory
 
 	byName map[string]*consumer.Consumer
 	// order has the names, in order.
@@ -34,6 +35,7 @@ func (cs *consumers) add(k *consumer.Consumer) {
 	cs.byName[k.Name] = k
 	i, _ := slices.BinarySearch(cs.order, k.Name)
 	cs.order = slices.Insert(cs.order, i, k.Name)
+	cs.memory.count(cs.replica.leadership.TopicName, k)
 	cs.agenda.add(k)
 }
 
@@ -45,6 +47,7 @@ func (cs *consumers) remove(c stage.Context, k *consumer.Consumer) {
 	i, _ := slices.BinarySearch(cs.order, k.Name)
 	cs.order = slices.Delete(cs.order, i, i+1)
 	cs.agenda.remove(k.Name)
+	cs.memory.release(cs.replica.leadership.TopicName, k)
 	cs.awaitClients(c, k, true)
 }
 
@@ -128,7 +131,9 @@ func (cs *consumers) deliverNext(c stage.Context, k *consumer.Consumer, now time
 		k.Room = l.Room
 	}
 	k.Readable = cs.reader.readable(c, k)
+	k.SetAllowance(cs.memory.allowance(k))
 	all, retention := k.Deliver(now, clientsOf(c, cs.replica.name, k, interest)), cs.replica.definition.Stream.Retention
+	cs.memory.count(cs.replica.leadership.TopicName, k)
 	cs.reader.deliver(k, k.EndAbandoned(withheldAt(c, cs.replica.name)))
 	reportSkipped(c, k.TakeSkipped())
 	cs.advisor.checkState(c, k, "timeout")

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/jetstream/consumer"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage/stagetest"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/persistence/index"
 )
 
@@ -19,7 +20,7 @@ func (alone) Published(message.Address) any { return nil }
 // A client repeats an acknowledgement if its confirmation takes long. The second one changes
 // nothing, and must still wait until the first is stored.
 func TestARepeatedAckIsConfirmedWhenTheFirstIsStored(t *testing.T) {
-	s := New(Options{})().(*Stream)
+	s := New(Options{Unacked: shares.NewPool(shares.NATSUnacked, 1<<20)})().(*Stream)
 	s.replica.leadership = &message.Leadership{}
 	c := alone{stagetest.New(message.StreamAt(1, s.replica.id), s, nil, 1)}
 	x := index.New(1, index.Files{})

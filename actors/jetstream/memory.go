@@ -58,7 +58,7 @@ func (x *streamIndex) fitMemory(c stage.Context) {
 // stream then continues to follow the log.
 func (x *streamIndex) awaitsFiles() bool {
 	m := x.memory
-	if x.saver.saving == nil || x.content.MovableBytes(m.followsLimit) <= 2*m.allowed() {
+	if x.saver.saving == nil || x.content.MovableBytes(m.followsLimit) <= m.allowed() {
 		return false
 	}
 	x.saver.isAwaited = true

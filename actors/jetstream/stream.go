@@ -29,8 +29,8 @@ type Options struct {
 	// SubjectBytes is nats.subjects.memory.bytes. With SubjectsFollowLimit, Memory may lower it.
 	SubjectBytes        int
 	SubjectsFollowLimit bool
-	// Memory is the node's share for the indexes of all streams.
-	Memory *shares.Pool
+	// Memory is the node's share for the indexes of all streams, and Unacked that for consumers.
+	Memory, Unacked *shares.Pool
 	// Validator checks messages against schemas. Only topics that ask for that need it.
 	Validator *validation.Validator
 }
@@ -41,8 +41,9 @@ type carried struct {
 	// queued is what reportQueued has reported last.
 	queued int
 	// remoteWarnAt is when remoteReader.warn may log again.
-	remoteWarnAt time.Time
-	memory       *indexMemory
+	remoteWarnAt   time.Time
+	memory         *indexMemory
+	consumerMemory *consumerMemory
 }
 
 // Stream is the stream of one partition. It passes messages to its parts, and carries out the
@@ -99,7 +100,7 @@ type (
 // New returns the function by which a stage makes a stream. After a failure, the next one begins
 // with the leadership that the last one had.
 func New(o Options) func() stage.Actor {
-	k := &carried{memory: newIndexMemory(&o)}
+	k := &carried{memory: newIndexMemory(&o), consumerMemory: newConsumerMemory(o.Unacked)}
 	return func() stage.Actor {
 		s := &Stream{options: o, carried: k, replica: replica{id: o.ID, leadership: k.leadership}}
 		s.connectParts()
@@ -114,8 +115,10 @@ func (s *Stream) connectParts() {
 	s.index = streamIndex{replica: &s.replica, asked: s.asked, remote: &s.remote, saver: s.index.saver, copier: s.index.copier,
 		blockSize: s.options.IndexBlock, memory: s.carried.memory, unsure: index.SequenceSet{}}
 	s.reader = reader{replica: &s.replica, outbox: &s.outbox, remote: &s.remote, index: &s.index, agenda: &s.consumers.agenda}
+	s.carried.consumerMemory.releaseAll()
 	s.consumers = consumers{replica: &s.replica, outbox: &s.outbox, saver: &s.saver, index: &s.index, reader: &s.reader,
-		byName: map[string]*consumer.Consumer{}, agenda: newAgenda(), advisor: advisor{&s.replica, map[string]advised{}}}
+		byName: map[string]*consumer.Consumer{}, agenda: newAgenda(),
+		advisor: advisor{&s.replica, map[string]advised{}}, memory: s.carried.consumerMemory}
 	s.transfers = transfers{replica: &s.replica, outbox: &s.outbox, asked: s.asked, remote: &s.remote, index: &s.index}
 	s.upstreams = upstreams{replica: &s.replica, asked: s.asked, saver: &s.saver, index: &s.index}
 }

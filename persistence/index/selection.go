@@ -177,7 +177,7 @@ func (s *Selection) Count(from uint64) (n uint64) {
 
 // hasAll reports whether the filters certainly match all messages.
 func (s *Selection) hasAll() bool {
-	if len(s.filters) == 0 || slices.Contains(s.filters, ">") {
+	if len(s.filters) == 0 || slices.Contains(s.filters, ">") || s.x.subjects.allMatch(s.filters) {
 		return true
 	}
 	if s.x.subjects.hasSpilled() || s.x.subjects.recent.rows.count > fewSubjects {

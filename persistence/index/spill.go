@@ -36,7 +36,7 @@ func (d *spills) discard(files []*sortedFile) {
 // opened must look for those of its predecessor.
 func (d *spills) isDue() bool {
 	return len(d.garbage) > 0 || slices.ContainsFunc(d.sets, func(t *subjects) bool {
-		return t.isFull() || t.frozen != nil || len(t.sorted) > 0 && !d.listed
+		return t.isFull() || t.frozen != nil || (len(t.sorted) > 0 && !d.listed)
 	})
 }
 

@@ -3,6 +3,8 @@ package index
 import (
 	"slices"
 	"strings"
+
+	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // subjects has the state of each subject that has a message.
@@ -18,7 +20,9 @@ type subjects struct {
 	// bytesMax is the size from which recent is written to a file.
 	bytesMax int
 	// count is the number of subjects with messages.
-	count  int
+	count int
+	// strays is how many of them do not match the prefix with a ">" after it.
+	strays int
 	recent *table
 	// frozen does not change any more, and waits to be written; nil: nothing does.
 	frozen *table
@@ -73,6 +77,11 @@ func (t *subjects) set(subject string, s Subject, existed bool) {
 	if existed {
 		t.count--
 	}
+	if s.Count > 0 && !existed && t.isStray(subject) {
+		t.strays++
+	} else if s.Count == 0 && existed && t.isStray(subject) {
+		t.strays--
+	}
 	switch {
 	case s.Count > 0:
 		t.count++
@@ -84,6 +93,16 @@ func (t *subjects) set(subject string, s Subject, existed bool) {
 	default:
 		t.recent.remove(text)
 	}
+}
+
+func (t *subjects) isStray(text string) bool {
+	return t.prefix != "" && !subject.MatchesAny(text, []string{t.prefix + ">"})
+}
+
+// allMatch reports whether some filters certainly match all subjects, without reading them. That
+// of a bucket's watcher does.
+func (t *subjects) allMatch(filters []string) bool {
+	return t.strays == 0 && slices.Contains(filters, t.prefix+">")
 }
 
 func (t *subjects) hasSpilled() bool { return t.frozen != nil || len(t.sorted) > 0 }

@@ -299,3 +299,22 @@ func BenchmarkSubjects(b *testing.B) {
 		})
 	}
 }
+
+// Each watcher of a bucket asks for this count, and reading a million keys takes a second.
+func TestAllKeysAreCountedWithoutTheirFiles(t *testing.T) {
+	files, disk := spillingFiles(t, 20_000)
+	files.Prefix = "1."
+	x, all := spilled(t, files), []string{"1.>"}
+	x.Add(20_000, "2.stray", 5, 1, Note{})
+	if got := x.Count(0, all); got != 10_001 {
+		t.Errorf("beside another subject there are %d", got)
+	}
+	x.Remove(20_000)
+	x.CloseFiles()
+	if err := disk.RemoveAll("d"); err != nil {
+		t.Fatal(err)
+	}
+	if got := x.Count(0, all); got != 10_001 {
+		t.Errorf("there are %d", got)
+	}
+}

@@ -60,6 +60,8 @@ type Consumer struct {
 	// ackAllFloor is the floor that the last acknowledgement has set, with AckAll.
 	ackFloor Position
 	unacked  unackedSet
+	// unackedMax is the limit that memory sets for them; 0: none.
+	unackedMax int64
 	// exceeded are the messages that were delivered as often as allowed, with the number of times.
 	exceeded map[uint64]int
 	parts    parts

@@ -103,7 +103,7 @@ func (k *Consumer) nextOfAnySize() (m index.Message, times int, ok bool) {
 		}
 		k.unacked.remove(u.sequence)
 	}
-	if c := &k.Config; c.AckPolicy != server.AckNone && c.MaxAckPending > 0 && k.unacked.len() >= c.MaxAckPending {
+	if k.awaitsAcks() {
 		return m, 0, false
 	}
 	for len(k.starts) > 0 {

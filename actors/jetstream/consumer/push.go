@@ -63,7 +63,8 @@ func (k *Consumer) deliverPush(t *turn, now time.Time, interest func(string) boo
 // window is used, or if it may not get more messages without an acknowledgement.
 func (k *Consumer) askFlowControl() []Delivery {
 	p := &k.push
-	if p.asked != "" || p.sent <= p.window/2 && !(k.acksAsked() && k.unacked.len() >= k.Config.MaxAckPending) {
+	isDue := p.sent > p.window/2 || (k.acksAsked() && k.awaitsAcks())
+	if p.asked != "" || !isDue {
 		return nil
 	}
 	return k.flowControl()

@@ -228,7 +228,7 @@ func (k *Consumer) remove(r *request) {
 // endOneShots ends the requests that wait for nothing more than there is. They stay while the
 // consumer only waits for acknowledgements.
 func (k *Consumer) endOneShots(now time.Time) (out []Delivery) {
-	if c := &k.Config; c.AckPolicy != server.AckNone && c.MaxAckPending > 0 && k.unacked.len() >= c.MaxAckPending {
+	if k.awaitsAcks() {
 		return nil
 	}
 	for _, r := range slices.Clone(k.requests) {

@@ -32,7 +32,8 @@ func (c *Content) Remember(r *Record) {
 func (c *Content) extendRuns(sequence uint64, at int64) {
 	if n := len(c.idRuns); n > 0 {
 		last := &c.idRuns[n-1]
-		if at <= last.end || n >= exactRunsMax && at-last.begin < c.Config.Duplicates.Milliseconds()/exactRunsMax {
+		isNear := at-last.begin < c.Config.Duplicates.Milliseconds()/exactRunsMax
+		if at <= last.end || (isNear && n >= exactRunsMax) {
 			last.end = max(last.end, at)
 			return
 		}

@@ -48,7 +48,7 @@ func TestIDsInFilesAnswerLikeAMap(t *testing.T) {
 		id := fmt.Sprint(n, strings.Repeat("-", n%30))
 		got, found := c.Duplicate(id, now)
 		want, age := all[id].sequence, now.Sub(all[id].at)
-		if found && (got != want || age > window+window/1000) || !found && age <= window {
+		if (found && (got != want || age > window+window/1000)) || (!found && age <= window) {
 			t.Fatalf("step %d: %q is at %d (%v), and was stored at %d, %v ago", step, id, got, found, want, age)
 		}
 		if found {

@@ -26,8 +26,8 @@ type Node struct {
 	Producers        *Producers
 	Groups           *Coordinators
 	TransactionalIDs *Coordinators
-	// StreamIndexes and QueueIndexes refuse nothing themselves. Their holders keep to what is allowed.
-	StreamIndexes, QueueIndexes *shares.Pool
+	// The pools refuse nothing themselves. Their holders keep to what is allowed.
+	StreamIndexes, QueueIndexes, NATSUnacked *shares.Pool
 }
 
 // New returns empty ledgers for a node with a memory limit; zero stands for 1 GiB.
@@ -42,6 +42,7 @@ func New(l setting.Layers, memoryBytes int64) *Node {
 		TransactionalIDs: NewCoordinators(limit(shares.TransactionalIDs)),
 		StreamIndexes:    shares.NewPool(shares.StreamIndexes, shares.StreamIndexes.Of(memory)),
 		QueueIndexes:     shares.NewPool(shares.QueueIndexes, shares.QueueIndexes.Of(memory)),
+		NATSUnacked:      shares.NewPool(shares.NATSUnacked, shares.NATSUnacked.Of(memory)),
 	}
 }
 

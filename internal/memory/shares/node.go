@@ -74,6 +74,9 @@ var (
 	NATSUnread = ofNode(Share{Name: "nats_unread", Divisor: 4, Min: 32 * mib, InTransit: true,
 		Holds:    "messages that NATS clients and leaf nodes have not read",
 		WhenFull: "streams pause, and the slowest readers are disconnected"})
+	NATSUnacked = ofNode(Share{Name: "nats_unacked", Divisor: 4, InTransit: true,
+		Holds:    "JetStream's lists of messages that are unacknowledged, or due to a watcher",
+		WhenFull: "consumers get fewer messages at a time, and new watchers may get error 10167 (429)"})
 	RegistryBodies = ofNode(Share{Name: "registry_bodies", Divisor: 16, Min: 24 * mib, Max: 1024 * mib, InTransit: true,
 		Holds:    "the schema registry's requests above 16 KiB, and as much for its responses",
 		WhenFull: "a request waits, and a response is replaced by 429 or 503"})

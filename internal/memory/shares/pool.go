@@ -61,9 +61,11 @@ func (h *Holding) Allowed() int64 { return h.pool.Allowed(h.bytes.Load()) }
 // Allowed returns how much a holder may have who has so many of the pool's bytes. That is never
 // less than 256 KiB, or than a sixteenth of a tiny pool.
 func (p *Pool) Allowed(own int64) int64 {
-	others := p.bytes.Load() - own
-	return max((p.bytesMax-others)/2, min(256<<10, p.bytesMax/16), 1)
+	return max(p.HalfOfRest(own), min(256<<10, p.bytesMax/16), 1)
 }
+
+// HalfOfRest is Allowed without a minimum, for holders of which there may be very many.
+func (p *Pool) HalfOfRest(own int64) int64 { return (p.bytesMax - (p.bytes.Load() - own)) / 2 }
 
 // AddWaits counts clients that were delayed or refused for lack of room.
 func (p *Pool) AddWaits(n int) { p.waits.Add(int64(n)) }
