@@ -116,6 +116,7 @@ func Raise(s stage.Stage, p Parts) {
 	}
 	s.Spawn(message.SharesAt(n), share.NewRouter(p.Config.Values, p.Usage.QueueIndexes))
 	replica, groups, transactions := p.partitionOptions(l), groupSettings(l), txnSettings(l)
+	groups.MembersBytesMax = max(p.Usage.Groups.Limit().Bytes, membersBytesMin)
 	s.Spawn(message.BrokerAt(n), func() stage.Actor {
 		return broker.New(broker.Options{
 			Directory:    p.Directory,
@@ -215,6 +216,9 @@ func residentBytes(l setting.Layers) int64 {
 	}
 	return l.Number("replica.resident.bytes")
 }
+
+// membersBytesMin is what the members of a group may always take.
+const membersBytesMin = 8 << 20
 
 // groupSettings returns the limits of consumer groups.
 func groupSettings(l setting.Layers) group.Settings {

@@ -48,6 +48,8 @@ type Settings struct {
 	SessionMin, SessionMax time.Duration
 	// SizeMax limits the members of a classic group.
 	SizeMax int
+	// MembersBytesMax limits their memory; 0: no limit.
+	MembersBytesMax int64
 	// MetadataMax limits the bytes of metadata with a committed offset.
 	MetadataMax int
 	// BatchBytesMax limits the bytes of one request's records to a batch of the internal topic.

@@ -54,6 +54,8 @@ func (g *Groups) validateJoin(o *Group, m *message.JoinGroup) message.Code {
 		return message.InconsistentGroupProtocol
 	case o.member(m.Member) == nil && o.staticMember(m.Instance) == nil && g.full(o, m.Member):
 		return message.GroupMaxSizeReached
+	case o.member(m.Member) == nil && o.staticMember(m.Instance) == nil && o.hasMembersOf(g.settings.MembersBytesMax):
+		return message.CoordinatorLoadInProgress // clients retry it, and abandoned members expire
 	}
 	return message.OK
 }

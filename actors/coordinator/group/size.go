@@ -6,11 +6,12 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
-// Estimates of memory, without names and metadata. Members are not counted: their sessions end.
+// Estimates of memory, without names and metadata. Members count only within their group.
 const (
 	groupBytes  = 1024
 	topicBytes  = 256
 	offsetBytes = 192
+	memberBytes = 512
 )
 
 var _ brain.Limited = (*Groups)(nil)
@@ -20,6 +21,18 @@ func (g *Groups) Bytes() int64 { return g.bytes + int64(len(g.txns.unstable))*of
 
 // grow changes the size of the group's coordinator.
 func (o *Group) grow(bytes int) { *o.coordinatorBytes += int64(bytes) }
+
+// hasMembersOf reports whether the members of a classic group take so much memory; 0 is never
+// reached. An old client that restarts during a long rebalance leaves a member behind each time.
+func (o *Group) hasMembersOf(bytes int64) bool {
+	sum := int64(len(o.members)) * memberBytes
+	for _, m := range o.members {
+		for _, p := range m.protocols {
+			sum += int64(len(p.Metadata))
+		}
+	}
+	return bytes > 0 && sum >= bytes
+}
 
 // forget takes a group out of memory.
 func (g *Groups) forget(o *Group) {

@@ -96,3 +96,19 @@ func TestAbandonedGroupsDoNotDisplaceOthersFromMetrics(t *testing.T) {
 		}
 	}
 }
+
+func TestJoinsDoNotPileUpDuringARebalance(t *testing.T) {
+	s := newHarness(t)
+	s.groups.settings.MembersBytesMax = 50_000
+	busy := s.gather(1)[0]
+	large := join("")
+	large.Protocols[0].Metadata = make([]byte, 40_000)
+	s.ask(large)
+	s.ask(large)
+	if a := answer[*message.GroupJoined](s, large); a.Code != message.CoordinatorLoadInProgress {
+		t.Errorf("a further join gets %v", a.Code)
+	}
+	if a := answer[*message.GroupJoined](s, join(busy)); a.Code != message.OK || len(a.Members) != 3 {
+		t.Errorf("the old member gets %v, with %d members", a.Code, len(a.Members))
+	}
+}
