@@ -174,6 +174,7 @@ func (f fetcher) read(x *exchange, p *page) error {
 		return errBusy
 	}
 	defer release()
+	x.memory.goFirst() // it has one of the few slots
 	part, err := askLeader(ctx, t.kafka, found, p)
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		return problemf(codeOutOfRange, "offset %d is out of range: its record was deleted, or never written; "+
