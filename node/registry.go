@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/registry/catalogview"
 	"github.com/troupe-broker/troupe/actors/registry/subjects"
 	"github.com/troupe-broker/troupe/internal/memory"
 	"github.com/troupe-broker/troupe/internal/memory/shares"
@@ -66,7 +67,17 @@ func (n *Node) openRegistry(quotas *kafka.ClientQuotas, budget http.Descriptors,
 		MemoryBytes: shares.RegistryBodies.Of(limit),
 		Log:         n.log,
 	}))}
+	n.memory.add(n.registryUses)
 	return nil
+}
+
+// registryUses returns how full the registry's shares of memory are.
+func (n *Node) registryUses() []shares.Use {
+	schemas := shares.Use{Share: shares.Schemas, BytesMax: n.config.Layers().Share(shares.Schemas, memory.Limit())}
+	if v := catalogview.Of(n.stage, n.config.ID); v != nil {
+		schemas.Bytes = int64(v.Catalog.Bytes())
+	}
+	return []shares.Use{schemas, n.schemaPort.port.MemoryUse()}
 }
 
 // serveRegistry begins to serve, and loads the catalog so that the first client need not wait.

@@ -21,6 +21,17 @@ func IsExceeded() bool {
 	return exceeded.Load()
 }
 
+// ExceededDivisor divides a share that lets bytes into the process, while the limit is exceeded.
+const ExceededDivisor = 8
+
+// Shrink returns the present size of such a share.
+func Shrink(bytes int, isExceeded bool) int {
+	if isExceeded {
+		return bytes / ExceededDivisor
+	}
+	return bytes
+}
+
 // watchCollections compares the heap with the limit now, and again after the next collection.
 func watchCollections() {
 	exceeded.Store(Live() > Limit())

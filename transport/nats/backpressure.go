@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/troupe-broker/troupe/internal/memory"
 )
 
 // The server slows a publisher down by milliseconds only, and has no limit for what waits for the
@@ -91,7 +93,7 @@ func (r *readers) watchCopies(done <-chan struct{}) {
 
 // checkForwarding notes how much waits for the bridge and for routes. The caller holds the mutex.
 func (r *readers) checkForwarding(now time.Time) {
-	limit, total := min(r.budget/4, forwardingMax), int(r.inner.Load())
+	limit, total := memory.Shrink(min(r.budget/4, forwardingMax), memory.IsExceeded()), int(r.inner.Load())
 	if has := total > limit; has != r.hasBacklog {
 		r.hasBacklog = has
 		r.setSlow(congestedFilter, has)

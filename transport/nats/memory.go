@@ -5,7 +5,9 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"math"
+	"time"
 
+	"github.com/troupe-broker/troupe/internal/memory"
 	"github.com/troupe-broker/troupe/internal/memory/shares"
 )
 
@@ -59,7 +61,21 @@ func (l *Listener) Backlogged() bool {
 }
 
 // QueueBytes implements message.NATSInterest.
-func (l *Listener) QueueBytes() int { return l.bridge.queueBytes }
+func (l *Listener) QueueBytes() int { return memory.Shrink(l.bridge.queueBytes, memory.IsExceeded()) }
+
+// MemoryUses returns how full the shares for incoming and unread messages are.
+func (l *Listener) MemoryUses() []shares.Use {
+	readers, incoming := &l.bridge.readers, shares.Use{Share: shares.NATSIncoming}
+	for _, room := range []*payloadRoom{&l.bridge.payloads.usual, &l.bridge.payloads.large} {
+		bytes, _ := room.usage()
+		incoming.Bytes += int64(bytes)
+		incoming.BytesMax += int64(room.size)
+		incoming.Waits += room.waits.Load()
+	}
+	readers.check(time.Now())
+	return []shares.Use{incoming, {Share: shares.NATSUnread, Bytes: readers.unread.Load(),
+		BytesMax: int64(readers.budget), Waits: readers.fullChecks.Load()}}
+}
 
 // setSlow has the consumers of all nodes wait for the subscriber of a filter, or ends that. Other
 // nodes learn it from a subscription, which ends by itself if this node is lost.

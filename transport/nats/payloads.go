@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/troupe-broker/troupe/internal/memory"
 )
 
 const (
@@ -29,6 +31,10 @@ type payloads struct {
 // payloadRoom is a semaphore for one kind of payloads.
 type payloadRoom struct {
 	size int
+	// isExceeded reports whether the room has to shrink.
+	isExceeded func() bool
+	// waits counts the payloads that were not admitted at once.
+	waits atomic.Int64
 
 	mu   sync.Mutex
 	used int
@@ -42,7 +48,8 @@ type payloadWaiter struct {
 }
 
 func newPayloads(budget int) *payloads {
-	return &payloads{usual: payloadRoom{size: budget / 2}, large: payloadRoom{size: budget / 2}}
+	return &payloads{usual: payloadRoom{size: budget / 2, isExceeded: memory.IsExceeded},
+		large: payloadRoom{size: budget / 2, isExceeded: memory.IsExceeded}}
 }
 
 func (p *payloads) roomFor(size int) *payloadRoom {
@@ -73,6 +80,12 @@ func (p *payloads) admit(ctx context.Context, size, copies int) (release func(),
 	select {
 	case <-w.admitted:
 		return release, nil
+	default:
+		r.waits.Add(1)
+	}
+	select {
+	case <-w.admitted:
+		return release, nil
 	case <-ctx.Done():
 		release()
 		return nil, ctx.Err()
@@ -84,7 +97,8 @@ func (r *payloadRoom) change(do func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	do()
-	for len(r.waiting) > 0 && r.used+r.waiting[0].bytes <= r.size {
+	size := memory.Shrink(r.size, r.isExceeded())
+	for len(r.waiting) > 0 && (r.used == 0 || r.used+r.waiting[0].bytes <= size) {
 		r.used += r.waiting[0].bytes
 		close(r.waiting[0].admitted)
 		r.waiting = slices.Delete(r.waiting, 0, 1)

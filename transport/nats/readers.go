@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/troupe-broker/troupe/internal/memory"
 	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
@@ -34,6 +35,8 @@ type readers struct {
 	// exceeded is set while the clients have more than the budget.
 	exceeded     atomic.Bool
 	disconnected atomic.Uint64
+	// fullChecks counts the checks at which the clients had more than the budget.
+	fullChecks atomic.Int64
 	// congested is set while too much waits for the bridge and for routes.
 	congested atomic.Bool
 	// peerCongestedAt is nil while isAnyCongested is false.
@@ -186,24 +189,42 @@ func (r *readers) check(now time.Time) bool {
 	clients, total := r.pending()
 	r.sortByHarm(clients, now)
 	r.checkForwarding(now)
+	if total > r.budget {
+		r.fullChecks.Add(1)
+	}
 	if total > r.budget && !r.exceeded.Load() {
 		r.exceededAt = now
 	}
-	if total > 2*r.budget || total > r.budget && now.Sub(r.exceededAt) > readersPatience {
-		for ; total > r.budget/2; clients = clients[1:] {
-			total -= clients[0].Pending
-			r.disconnect(clients[0], now)
-		}
+	if total > r.budget {
+		clients, total = r.disconnectSlowest(clients, total, now)
 	}
 	r.unread.Store(int64(total))
 	r.exceeded.Store(total > r.budget)
 	share := r.share()
-	if total > r.budget/4 {
+	if total > memory.Shrink(r.budget/4, memory.IsExceeded()) {
 		share /= 16
 	}
 	r.holdBack(slices.DeleteFunc(clients, func(c reader) bool { return c.Pending <= share }))
 	r.notBefore = now.Add(min(10*time.Since(now), readersIdlePause))
 	return true
+}
+
+// disconnectSlowest frees half of the budget, and returns the clients that stay with their bytes.
+//
+// All streams pause while the budget is exceeded. So a client that has read nothing for
+// readersPatience gets no more of it: otherwise a series of such clients would stop the node.
+func (r *readers) disconnectSlowest(clients []reader, total int, now time.Time) ([]reader, int) {
+	isOverdue := total > 2*r.budget || now.Sub(r.exceededAt) > readersPatience
+	clients = slices.DeleteFunc(clients, func(c reader) bool {
+		hasStalled := now.Sub(r.backlogs[readerID{c.port, c.Cid}].since) > readersPatience
+		if total <= r.budget/2 || !isOverdue && !hasStalled {
+			return false
+		}
+		total -= c.Pending
+		r.disconnect(c, now)
+		return true
+	})
+	return clients, total
 }
 
 // sortByHarm puts the client first that has kept the most bytes for the longest time. So one that

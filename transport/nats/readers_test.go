@@ -88,6 +88,19 @@ func TestSlowReadersBeyondTheBudgetAreDisconnected(t *testing.T) {
 	}
 }
 
+func TestRoomShrinksWhileMemoryIsExceeded(t *testing.T) {
+	p := newPayloads(8 << 20)
+	p.usual.isExceeded = func() bool { return true }
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	if _, err := p.admit(t.Context(), 1<<20, 1); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := p.admit(ctx, 1<<20, 1); err == nil || p.usual.waits.Load() != 1 {
+		t.Errorf("a second payload gets %v, with %d waits", err, p.usual.waits.Load())
+	}
+}
+
 func TestPayloadsWaitForRoom(t *testing.T) {
 	p := newPayloads(8 << 20)
 	release, err := p.admit(t.Context(), 16<<20, 1)

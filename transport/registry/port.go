@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/registry/subjects"
+	"github.com/troupe-broker/troupe/internal/memory"
 	"github.com/troupe-broker/troupe/transport/audit"
 	"github.com/troupe-broker/troupe/transport/login"
 )
@@ -69,6 +70,8 @@ type Port struct {
 	sites  http.CrossOriginProtection
 	// logins is shared by addresses, the others by users.
 	logins, requests, bodies, responses *shares
+	// isExceeded reports whether the node has more than its memory limit.
+	isExceeded func() bool
 	// statuses counts the responses.
 	statuses [600]atomic.Int64
 }
@@ -76,9 +79,9 @@ type Port struct {
 // NewPort returns a port. Its owner has the sockets.
 func NewPort(o PortOptions) *Port {
 	o.Routes.Store = untimedStore{o.Routes.Store}
-	count, memory := int64(o.RequestsMax), max(o.MemoryBytes, memoryBytesMin)
-	return &Port{opts: o, routes: NewRoutes(o.Routes),
-		logins: newShares(count), requests: newShares(count), bodies: newShares(memory), responses: newShares(memory)}
+	count, bytes := int64(o.RequestsMax), max(o.MemoryBytes, memoryBytesMin)
+	return &Port{opts: o, routes: NewRoutes(o.Routes), isExceeded: memory.IsExceeded,
+		logins: newShares(count), requests: newShares(count), bodies: newShares(bytes), responses: newShares(bytes)}
 }
 
 // Responses returns the number of responses for each status that there has been.

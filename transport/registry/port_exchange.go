@@ -31,6 +31,8 @@ type exchange struct {
 	// bodyMemory is what the body holds of the port's memory. A response that repeats the body uses
 	// it.
 	bodyMemory int64
+	// bodyWeight is what the body has taken of its share.
+	bodyWeight int64
 	// refusal replaces the response of the routes.
 	refusal error
 
@@ -56,11 +58,13 @@ func (x *exchange) Read(p []byte) (int, error) {
 		if size < 0 || size > BodyBytesMax {
 			size = BodyBytesMax
 		}
-		x.refusal = x.port.bodies.take(x.request.Context(), x.client, bodyCopies*size)
+		weight := x.port.bodyWeight(bodyCopies * size)
+		x.refusal = x.port.bodies.take(x.request.Context(), x.client, weight)
 		if x.refusal != nil {
 			return 0, x.refusal
 		}
 		x.bodyMemory = bodyCopies * size
+		x.bodyWeight = weight
 		x.extendReadTimeout()
 	}
 	n, err := x.body.Read(p)
@@ -125,7 +129,7 @@ func (x *exchange) sendStatus() {
 // begun, the connection is broken off, so that the client does not take a part for the whole.
 func (x *exchange) finish() {
 	if x.bodyMemory > 0 {
-		x.port.bodies.release(x.client, x.bodyMemory)
+		x.port.bodies.release(x.client, x.bodyWeight)
 	}
 	refusal := x.refusal
 	x.refusal = nil

@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/semaphore"
 
@@ -14,6 +15,8 @@ import (
 type shares struct {
 	total *semaphore.Weighted
 	half  int64
+	// held is what clients have of the total, and waits counts those who found no room at once.
+	held, waits atomic.Int64
 
 	mu sync.Mutex
 	// clients has those that hold something or wait for it.
@@ -37,7 +40,7 @@ func newShares(total int64) *shares {
 
 // tryTake takes a positive amount if it is free now.
 func (s *shares) tryTake(client string, n int64) error {
-	return s.takeBy(client, n, (*semaphore.Weighted).TryAcquire)
+	return s.takeBy(client, n, func(*semaphore.Weighted, int64) bool { return false })
 }
 
 // take waits for a positive amount.
@@ -45,7 +48,15 @@ func (s *shares) take(ctx context.Context, client string, n int64) error {
 	return s.takeBy(client, n, func(w *semaphore.Weighted, n int64) bool { return w.Acquire(ctx, n) == nil })
 }
 
-func (s *shares) takeBy(client string, n int64, acquire func(*semaphore.Weighted, int64) bool) error {
+// takeBy calls await for what is not free now.
+func (s *shares) takeBy(client string, n int64, await func(*semaphore.Weighted, int64) bool) error {
+	acquire := func(w *semaphore.Weighted, n int64) bool {
+		if w.TryAcquire(n) {
+			return true
+		}
+		s.waits.Add(1)
+		return await(w, n)
+	}
 	own := s.claim(client, n)
 	if !acquire(own.Weighted, n) {
 		s.claim(client, -n)
@@ -56,12 +67,14 @@ func (s *shares) takeBy(client string, n int64, acquire func(*semaphore.Weighted
 		s.claim(client, -n)
 		return errBusy
 	}
+	s.held.Add(n)
 	return nil
 }
 
 // release returns what was taken.
 func (s *shares) release(client string, n int64) {
 	s.claim(client, -n).Release(n)
+	s.held.Add(-n)
 	s.total.Release(n)
 }
 
