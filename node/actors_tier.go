@@ -11,7 +11,11 @@ import (
 // raiseTier spawns the actors that use the object store. Together they keep fewer than
 // storeOffloads requests in flight.
 func (p *Parts) raiseTier(s stage.Stage, l setting.Layers) {
-	s.Spawn(message.UploaderAt(s.Node()), func() stage.Actor { return tier.NewUploader(p.Store, p.Config.Values) })
+	s.Spawn(message.UploaderAt(s.Node()), func() stage.Actor {
+		uploader := tier.NewUploader(p.Store, p.Config.Values)
+		uploader.LimitMemory(shares.Uploads.Of(p.MemoryBytes))
+		return uploader
+	})
 	s.Spawn(message.RemoteReaderAt(s.Node()), func() stage.Actor {
 		return tier.NewReader(p.Store, p.Config.Values, l.Share(shares.RemoteCache, p.MemoryBytes))
 	})

@@ -28,6 +28,8 @@ const (
 type Uploader struct {
 	store  logview.Store
 	static setting.Values
+	// objectBytesMax is what the node's memory allows for one object; 0: there is no limit.
+	objectBytesMax int
 	// uploads, expiries and checks wait for their turn. A partition asks for one change and one check
 	// at a time.
 	uploads, expiries, checks []uploaderJob
@@ -69,6 +71,25 @@ type (
 // NewUploader returns the actor for message.UploaderAt. static is the node's configuration.
 func NewUploader(store logview.Store, static setting.Values) *Uploader {
 	return &Uploader{store: store, static: static, reuploads: map[probeOffset]bool{}}
+}
+
+// LimitMemory keeps the objects of all running uploads within so many bytes, unless their size is
+// set. Call it before the actor starts.
+func (u *Uploader) LimitMemory(bytes int64) { u.objectBytesMax = int(bytes / uploaderJobs) }
+
+// fitMemory returns an upload whose object fits the memory. The partition asks for the rest later.
+// A lost object is written as it was.
+func (u *Uploader) fitMemory(c stage.Context, m *message.Upload) *message.Upload {
+	if u.objectBytesMax == 0 || m.MaxBytes <= u.objectBytesMax || isReupload(m) {
+		return m
+	}
+	img := publishedImage(c)
+	if img != nil && !img.Layers(c.Self().Node, u.static).FollowsLimit("remote.storage.object.bytes") {
+		return m
+	}
+	smaller := *m
+	smaller.MaxBytes = u.objectBytesMax
+	return &smaller
 }
 
 // Receive implements stage.Actor.
@@ -197,7 +218,7 @@ func (u *Uploader) startUpload(c stage.Context, job uploaderJob) {
 		done.builder = u.builders[n-1]
 		u.builders = u.builders[:n-1]
 	}
-	store, m, nonce, now := u.store, job.request.(*message.Upload), c.Rand().Uint64(), c.Now()
+	store, m, nonce, now := u.store, u.fitMemory(c, job.request.(*message.Upload)), c.Rand().Uint64(), c.Now()
 	level := message.Level1
 	if img := publishedImage(c); img != nil {
 		level = img.Level()

@@ -57,6 +57,23 @@ func (r *uploaderRig) objects() (n int) {
 	return n
 }
 
+func TestObjectsFitTheMemoryUnlessTheirSizeIsSet(t *testing.T) {
+	for want, static := range map[int]map[string]string{1000: nil, 1 << 20: {"remote.storage.object.bytes": "1048576"}} {
+		u, got := NewUploader(nil, setting.NewValues(static)), 0
+		u.LimitMemory(uploaderJobs * 1000)
+		actor := stagetest.New(message.UploaderAt(1), stage.ActorFunc(func(c stage.Context) {
+			if m, ok := c.Message().(*message.Upload); ok {
+				got = u.fitMemory(imageContext{c, image.Empty()}, m).MaxBytes
+			}
+		}), nil, 1)
+		actor.Deliver(stage.Caller{}, &newUploaderRig(t, nil).upload)
+		actor.Run()
+		if got != want {
+			t.Errorf("with %v an object has %d bytes, want %d", static, got, want)
+		}
+	}
+}
+
 func TestUploadsKeepToTheRate(t *testing.T) {
 	r := newUploaderRig(t, map[string]string{"remote.log.manager.copy.max.bytes.per.second": "1000"})
 	for range 20 {

@@ -20,7 +20,8 @@ var brokerRemote = []Setting{
 			"Unless it is set, a node with little memory takes less."},
 	{Name: "remote.storage.object.bytes", Type: Int, Default: "33554432", Min: 1, MinSet: true, Max: 128 << 20, MaxSet: true,
 		Dynamic: ClusterWide, TroupeOnly: true,
-		Doc: "Bytes of records in one object. A partition uploads as soon as it has that many new ones."},
+		Doc: "Bytes of records in one object. A partition uploads as soon as it has that many new ones. " +
+			"Unless it is set, a node with little memory writes smaller objects."},
 	{Name: "remote.storage.upload.interval.ms", Type: Long, Default: "600000", Min: 1, MinSet: true, Dynamic: ClusterWide, TroupeOnly: true,
 		Doc: "Time after which a partition uploads new records that do not fill an object."},
 	{Name: "remote.storage.collect.interval.ms", Type: Long, Default: "3600000", Min: 1, MinSet: true, Dynamic: ClusterWide, TroupeOnly: true,

@@ -57,6 +57,9 @@ var (
 		Setting: "remote.storage.cache.bytes", InTransit: true,
 		Holds:    "records from the object store that clients have not received",
 		WhenFull: "the partition waits for a later fetch"})
+	Uploads = ofNode(Share{Name: "uploads", Divisor: 8, Min: 12 * mib, Max: 96 * mib, InTransit: true,
+		Holds:    "three objects that are written to the object store, unless `remote.storage.object.bytes` is set",
+		WhenFull: "objects are smaller"})
 	SentAhead = ofNode(Share{Name: "sent_ahead", Divisor: 16, InTransit: true,
 		Holds: "records that leaders send ahead to this node", WhenFull: "replicas copy more slowly"})
 	Followers = ofNode(Share{Name: "followers", Divisor: 8, InTransit: true,
