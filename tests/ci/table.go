@@ -133,7 +133,7 @@ func brokerJobs() []*job {
 		group(job{name: "memory", packages: "tests/memory", lanes: 2,
 			watches: ports + "internal/memory actors/jetstream persistence/index"},
 			job{name: "soak", run: "Soak", flags: "-memory.for " + amount("15s", "1m") + " -memory.seeds " + amount("1", "4")},
-			job{name: "rest"}),
+			job{name: "rest", flags: "-memory.keys " + amount("1400000", "7000000")}),
 		group(job{name: "storage", packages: "tests/storage", watches: "actors/tier persistence apps/backups"},
 			job{name: "soak", run: "KillsUnderLoad", subtests: "minio", flags: "-soak " + amount("10s", "2m")},
 			job{name: "kills", run: "KillsUnderLoad|BackupsOn"},

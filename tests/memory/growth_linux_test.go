@@ -146,22 +146,30 @@ func produceAll(n *node, count int, record func(int) *kgo.Record) {
 	must(n.t, client.Flush(n.t.Context()))
 }
 
-// staleKeys are written twice: at the start of the log, and at its end.
+// staleKeys are written twice: at the start of the log, and after -memory.keys records.
 const staleKeys = 1000
 
-// fillKeys writes all keys to one segment, so that compaction meets them at once.
+// fillKeys writes all keys before compaction is switched on, so that it meets them at once.
 func fillKeys(n *node, count int) {
-	n.CreateTopic(n.t, "users", 1, map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0"})
+	n.CreateTopic(n.t, "users", 1, map[string]string{"segment.bytes": "4194304", "min.cleanable.dirty.ratio": "0"})
+	again := min(count, *compactedKeys)
 	produceAll(n, count+staleKeys, func(i int) *kgo.Record {
-		return &kgo.Record{Topic: "users", Key: strconv.AppendInt(nil, int64(i%count), 10), Value: []byte("x")}
+		switch {
+		case i >= again+staleKeys:
+			i -= staleKeys
+		case i >= again:
+			i -= again
+		}
+		return &kgo.Record{Topic: "users", Key: strconv.AppendInt(nil, int64(i), 10), Value: []byte("x")}
 	})
-	n.command("config", "set", "topic", "users", "segment.ms=1")
+	n.command("config", "set", "topic", "users", "segment.ms=1", "cleanup.policy=compact")
 	produceAll(n, 1, func(int) *kgo.Record { return &kgo.Record{Topic: "users", Key: []byte("closes the segment")} })
 }
 
-// checkKeys waits until compaction has reached the end of the log, and then counts the keys.
+// checkKeys waits until compaction has removed the stale keys, and then counts the keys.
 func checkKeys(n *node, count int) {
-	wait.NoError(n.t, patience, func() error {
+	wait.NoError(n.t, 4*patience, func() error {
+		time.Sleep(200 * time.Millisecond)
 		client := n.NewClient(n.t, kgo.ConsumeTopics("users"), kgo.FetchMaxPartitionBytes(1))
 		defer client.Close()
 		if first := poll(n, client)[0].Offset; first != staleKeys {

@@ -21,10 +21,11 @@ import (
 )
 
 var (
-	firstSeed  = flag.Uint64("memory.seed", 1, "the first seed of the soak")
-	seedCount  = flag.Uint64("memory.seeds", 1, "how many seeds the soak runs at each limit")
-	soakTime   = flag.Duration("memory.for", 20*time.Second, "how long the load of one seed lasts")
-	isEnforced = flag.Bool("memory.enforce", true, "use a control group, if the machine allows one")
+	firstSeed     = flag.Uint64("memory.seed", 1, "the first seed of the soak")
+	seedCount     = flag.Uint64("memory.seeds", 1, "how many seeds the soak runs at each limit")
+	soakTime      = flag.Duration("memory.for", 20*time.Second, "how long the load of one seed lasts")
+	compactedKeys = flag.Int("memory.keys", 1_400_000, "how many keys compaction must get through; a pass takes 600,000")
+	isEnforced    = flag.Bool("memory.enforce", true, "use a control group, if the machine allows one")
 )
 
 // patience is the longest wait for a node that is overloaded, on a busy machine.
