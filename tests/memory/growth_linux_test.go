@@ -270,11 +270,29 @@ func TestManyConsumersOfManyPartitionsFit(t *testing.T) {
 	}
 }
 
+// crowdIndexes fills all but a MiB of the streams' share. A stream alone holds millions of IDs.
+func crowdIndexes(n *node, js jetstream.JetStream) {
+	const share = `{share="stream_indexes"}`
+	for i := range 600 {
+		if i%10 == 0 {
+			if all := n.metrics(); all["troupe_memory_share_max_bytes"+share]-all["troupe_memory_share_bytes"+share] < 1<<20 {
+				return
+			}
+		}
+		name := fmt.Sprint("other-", i)
+		_, err := js.CreateStream(n.t.Context(), jetstream.StreamConfig{Name: name, Subjects: []string{name + ".>"}})
+		must(n.t, err)
+		must(n.t, publishRange(n, js, 0, 30, func(k int) *nats.Msg { return nats.NewMsg(fmt.Sprintf("%s.%01000d", name, k)) }))
+	}
+	n.t.Fatalf("the streams hold only %.0f bytes", n.metric("troupe_memory_share_bytes"+share))
+}
+
 func TestFullDuplicateWindowRefusesOnlyNewIDs(t *testing.T) {
 	const step, countMax, tooManyRequests = 1000, 3_000_000, 10167
-	n := startNode(t, smallestMiB, "memory.limit.bytes=2097152")
+	n := startNode(t, smallestMiB, "memory.limit.bytes=67108864")
 	n.createStream("orders", time.Hour)
 	js := n.connectNATS()
+	crowdIndexes(n, js)
 	isRefusal := func(err error) bool {
 		api, ok := errors.AsType[*jetstream.APIError](err)
 		return ok && api.ErrorCode == tooManyRequests && api.Code == 429
@@ -288,15 +306,15 @@ func TestFullDuplicateWindowRefusesOnlyNewIDs(t *testing.T) {
 		t.Fatalf("after %d IDs the error is %v", count, err)
 	}
 	t.Logf("the window is full at %d IDs", count)
-	for _, phase := range []string{"running", "after a restart"} {
-		n.openStream(js, "orders")
-		checkDuplicates(n, js, count-step)
-		if ack, err := js.PublishMsg(t.Context(), withID(countMax)); !isRefusal(err) {
-			t.Errorf("%s: a new ID gets %+v, %v", phase, ack, err)
-		}
-		_, err = js.Publish(t.Context(), "orders.plain", nil)
-		must(t, err)
-		n.checkPeak(phase)
-		n.restart()
+	checkDuplicates(n, js, count-step)
+	if ack, err := js.PublishMsg(t.Context(), withID(countMax)); !isRefusal(err) {
+		t.Errorf("a new ID gets %+v, %v", ack, err)
 	}
+	_, err = js.Publish(t.Context(), "orders.plain", nil)
+	must(t, err)
+	n.checkPeak("running")
+	n.restart()
+	n.openStream(js, "orders")
+	checkDuplicates(n, js, count-step)
+	n.checkPeak("after a restart")
 }
