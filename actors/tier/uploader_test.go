@@ -58,7 +58,8 @@ func (r *uploaderRig) objects() (n int) {
 }
 
 func TestObjectsFitTheMemoryUnlessTheirSizeIsSet(t *testing.T) {
-	for want, static := range map[int]map[string]string{1000: nil, 1 << 20: {"remote.storage.object.bytes": "1048576"}} {
+	settings := map[int]map[string]string{1000: nil, 1 << 20: {"remote.storage.object.bytes": "1048576"}}
+	for want, static := range settings {
 		u, got := NewUploader(nil, setting.NewValues(static)), 0
 		u.LimitMemory(uploaderJobs * 1000)
 		actor := stagetest.New(message.UploaderAt(1), stage.ActorFunc(func(c stage.Context) {

@@ -118,7 +118,8 @@ func (b *budget) takeOrQueue(l *lease, bytes int) bool {
 		l.arrival = b.arrivals
 	}
 	at, _ := slices.BinarySearchFunc(b.waiting, l, func(x, y *lease) int { return cmp.Compare(x.arrival, y.arrival) })
-	if l == b.finisher || at == 0 && b.used+bytes <= b.bytes {
+	hasRoom := at == 0 && b.used+bytes <= b.bytes
+	if hasRoom || l == b.finisher {
 		b.used += bytes
 		l.held += bytes
 		return true

@@ -214,7 +214,8 @@ func fillBacklog(n *node, count int) {
 
 // checkBacklog finishes some jobs, and waits until the index has stopped growing.
 func checkBacklog(n *node, _ int) {
-	worker := n.NewClient(n.t, kgo.ShareGroup("jobs"), kgo.ConsumeTopics("jobs"), kgo.FetchMaxWait(100*time.Millisecond))
+	worker := n.NewClient(n.t, kgo.ShareGroup("jobs"), kgo.ConsumeTopics("jobs"),
+		kgo.FetchMaxWait(100*time.Millisecond))
 	defer worker.Close()
 	for done := 0; done < 10_000; {
 		for _, r := range poll(n, worker) {
@@ -254,7 +255,8 @@ func TestManyConsumersOfManyPartitionsFit(t *testing.T) {
 		for _, client := range clients {
 			all.Go(func() {
 				for ctx.Err() == nil {
-					if records := client.PollFetches(ctx).Records(); len(records) > 0 && records[0].Partition == partition {
+					records := client.PollFetches(ctx).Records()
+					if len(records) > 0 && records[0].Partition == partition {
 						served.Add(1)
 						return
 					}
@@ -275,14 +277,16 @@ func crowdIndexes(n *node, js jetstream.JetStream) {
 	const share = `{share="stream_indexes"}`
 	for i := range 600 {
 		if i%10 == 0 {
-			if all := n.metrics(); all["troupe_memory_share_max_bytes"+share]-all["troupe_memory_share_bytes"+share] < 1<<20 {
+			all := n.metrics()
+			if all["troupe_memory_share_max_bytes"+share]-all["troupe_memory_share_bytes"+share] < 1<<20 {
 				return
 			}
 		}
 		name := fmt.Sprint("other-", i)
 		_, err := js.CreateStream(n.t.Context(), jetstream.StreamConfig{Name: name, Subjects: []string{name + ".>"}})
 		must(n.t, err)
-		must(n.t, publishRange(n, js, 0, 30, func(k int) *nats.Msg { return nats.NewMsg(fmt.Sprintf("%s.%01000d", name, k)) }))
+		withLongSubject := func(k int) *nats.Msg { return nats.NewMsg(fmt.Sprintf("%s.%01000d", name, k)) }
+		must(n.t, publishRange(n, js, 0, 30, withLongSubject))
 	}
 	n.t.Fatalf("the streams hold only %.0f bytes", n.metric("troupe_memory_share_bytes"+share))
 }

@@ -43,7 +43,8 @@ func startNode(t *testing.T, limitMiB int, settings ...string) *node {
 	ports, err := freeport.Find(2)
 	must(t, err)
 	args := []string{"--nats", ports[0], "--registry", ports[1]}
-	for _, s := range append(settings, "log.cleaner.backoff.ms=200", "log.initial.task.delay.ms=0", "http.profile=true") {
+	settings = append(settings, "log.cleaner.backoff.ms=200", "log.initial.task.delay.ms=0", "http.profile=true")
+	for _, s := range settings {
 		args = append(args, "--set", s)
 	}
 	c := newContainer(t, "node", limitMiB)

@@ -101,7 +101,9 @@ func (s *soak) checkSink(path string) {
 
 // checkBackgroundWork checks that compaction and the tier were part of the load.
 func (s *soak) checkBackgroundWork() {
-	wait.Until(s.t, patience, "a compaction", func() bool { return s.metric("troupe_compaction_freed_bytes_total") > 0 })
+	wait.Until(s.t, patience, "a compaction", func() bool {
+		return s.metric("troupe_compaction_freed_bytes_total") > 0
+	})
 	admin := kadm.NewClient(s.newKafkaClient())
 	wait.Until(s.t, patience, "records that are only in the object store", func() (isTiered bool) {
 		starts, _ := admin.ListLocalLogStartOffsets(s.t.Context(), "events")

@@ -212,7 +212,9 @@ func (s *soak) registryClient(c *client) round {
 		ids[i] = registered.ID
 		i = c.IntN(len(ids))
 		text, err = call(s.rounds, web, "GET", fmt.Sprint(s.registry, "/schemas/ids/", ids[i]), "", "")
-		if failure, _ := errors.AsType[statusError](err); failure.status == 404 || err == nil && !strings.Contains(text, name(i)) {
+		failure, _ := errors.AsType[statusError](err)
+		isOther := err == nil && !strings.Contains(text, name(i))
+		if isOther || failure.status == http.StatusNotFound {
 			s.t.Errorf("the schema %s is lost: %.200s", name(i), text)
 		}
 		return len(body), err

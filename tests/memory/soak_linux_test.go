@@ -147,8 +147,8 @@ func runSoak(t *testing.T, limitMiB int, seed uint64) {
 }
 
 func (s *soak) createTopics() {
-	s.CreateTopic(s.t, "events", partitions, map[string]string{"remote.storage.enable": "true", "local.retention.ms": "1",
-		"segment.bytes": "4194304"})
+	s.CreateTopic(s.t, "events", partitions, map[string]string{"remote.storage.enable": "true",
+		"local.retention.ms": "1", "segment.bytes": "4194304"})
 	s.CreateTopic(s.t, "users", partitions, map[string]string{"cleanup.policy": "compact", "segment.ms": "2000",
 		"min.cleanable.dirty.ratio": "0.1"})
 	s.CreateTopic(s.t, "lines", partitions, nil)

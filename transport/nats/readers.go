@@ -217,7 +217,8 @@ func (r *readers) disconnectSlowest(clients []reader, total int, now time.Time) 
 	isOverdue := total > 2*r.budget || now.Sub(r.exceededAt) > readersPatience
 	clients = slices.DeleteFunc(clients, func(c reader) bool {
 		hasStalled := now.Sub(r.backlogs[readerID{c.port, c.Cid}].since) > readersPatience
-		if total <= r.budget/2 || !isOverdue && !hasStalled {
+		mayStay := !isOverdue && !hasStalled
+		if mayStay || total <= r.budget/2 {
 			return false
 		}
 		total -= c.Pending
