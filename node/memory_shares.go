@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/jetstream"
 	"github.com/troupe-broker/troupe/internal/memory"
 	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/sdk/vitals"
@@ -89,6 +90,12 @@ func (m *memoryShares) collect(to chan<- prometheus.Metric) {
 		send(shareMaxDesc, prometheus.GaugeValue, u.BytesMax, u.Share.Name)
 		send(shareWaitsDesc, prometheus.CounterValue, u.Waits, u.Share.Name)
 	}
+}
+
+// natsUses returns how full the shares of the NATS listener are.
+func (n *Node) natsUses() []shares.Use {
+	return append(n.nats.MemoryUses(), shares.Use{Share: shares.NATSUnsynced,
+		Bytes: int64(jetstream.QueuedBytes(n.stage)), BytesMax: int64(n.nats.QueueBytes())})
 }
 
 // holderResources has the kinds of holders that only those see who may describe them.

@@ -390,7 +390,7 @@ func (n *Node) openListeners(cluster *clusterInfo) error {
 	}
 	if n.nats != nil {
 		n.nats.ShareDescriptors(limits.Connections)
-		n.memory.add(n.nats.MemoryUses)
+		n.memory.add(n.natsUses)
 	}
 	limits.QueuedBytes = l.Share(shares.Requests, memory.Limit())
 	shared := kafka.Options{
