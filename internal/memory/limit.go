@@ -1,8 +1,8 @@
 // Package memory finds out how much memory the process may use, and tells Go's runtime. Package
 // shares divides that limit.
 //
-// The kernel kills a process that exceeds what is [Available]. The [Limit] is lower, because it is
-// soft: near it the runtime collects more garbage, and above it only [IsExceeded] slows work down.
+// The kernel kills a process that exceeds [Available]. [Limit] is a lower, soft limit. Near it the
+// runtime collects garbage more often. Above it [IsExceeded] is true, and callers admit less work.
 package memory
 
 import (
