@@ -71,7 +71,8 @@ func (d *Disk) recover(c stage.Context, to stage.Caller, id message.PartitionID)
 
 // recovered returns the answer to Recover without the entries to replay.
 func (p *partitionState) recovered() *message.Recovered {
-	return &message.Recovered{RecoveryPoint: p.checkpoint.RecoveryPoint, LogStart: p.checkpoint.LogStart, Suspect: p.files != filesSound}
+	return &message.Recovered{RecoveryPoint: p.checkpoint.RecoveryPoint, LogStart: p.checkpoint.LogStart,
+		Suspect: p.files != filesSound, MaybeUnsynced: p.maybeUnsynced}
 }
 
 // recoverWaiting answers the Recover requests that had to wait.

@@ -146,7 +146,9 @@ func (x *streamIndex) open(c stage.Context, view logview.View, b logview.Bounds)
 			opened.epoch = remoteEpoch
 		}
 		if d.Stream.Duplicates > 0 && stored.HasIDs(now) {
-			at, found, err := view.OffsetForTime(now.Add(-d.Stream.Duplicates).UnixMilli(), b.HighWatermark)
+			// After a start, the high watermark can be below the end of the saved index.
+			end := max(b.HighWatermark, last+1)
+			at, found, err := view.OffsetForTime(now.Add(-d.Stream.Duplicates).UnixMilli(), end)
 			opened.err = err
 			if found && at.Offset <= last {
 				opened.remember = uint64(at.Offset) + 1

@@ -92,7 +92,7 @@ func (s *Stream) continueFollow(c stage.Context) {
 	case x.next() < b.LastStableOffset && s.publisher.AwaitsLog(x.content):
 		s.read(c, view, min(b.LastStableOffset, s.publisher.NextBase()))
 	case x.next() < b.LastStableOffset || x.follow.remember > 0:
-		s.read(c, view, b.LastStableOffset)
+		s.read(c, view, max(b.LastStableOffset, x.next())) // all that the index has was stable before
 	case !leads, max(x.next(), b.HighWatermark) < x.follow.start:
 		x.watch(c, await)
 	case !s.loadState(c), !s.atFirst(c): // it continues with the answer

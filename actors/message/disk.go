@@ -28,6 +28,9 @@ type Recovered struct {
 	// may be only in the page cache, and no other sync would write them. The replica has to write them
 	// again and have them synced.
 	Suspect bool
+	// MaybeUnsynced is set if the last of Entries may be only in the page cache. They count as durable
+	// once the log has been synced.
+	MaybeUnsynced bool
 	// Err: the journal cannot be read, and the replica must stay down.
 	Err error
 }

@@ -99,6 +99,7 @@ type openedLog struct {
 	synced        int64            // everything below it is durable
 	unsyncedFiles []logsync.Syncer // files that have to be synced
 	replayed      bool             // the journal had entries for this log
+	needsCommit   bool             // what is above synced has to be synced at once
 	refilled      *log.Refill      // has replaced damaged segments; nil: none
 	err           error
 }
@@ -129,7 +130,7 @@ func (p *Partition) openLog(c stage.Context) {
 	loader := &producers.Loader{Ledger: p.carried.Producers, Now: now}
 	to := p.handover
 	p.openTurn = openTurn{
-		work:       func() any { return openAndReplay(fs, options, r.Entries, loader).handOver(to) },
+		work:       func() any { return openAndReplay(fs, options, &r, loader).handOver(to) },
 		isRecovery: p.carried.instances == 1 && !p.reopened && (p.carried.unproven || len(r.Entries) > 0),
 	}
 	p.openTurn.begin(c, p.carried)
@@ -142,8 +143,12 @@ func countsAborts(c stage.Context) bool {
 }
 
 // openAndReplay opens a log, replays the journal over it and loads the state of its producers.
-func openAndReplay(fs vfs.FS, o log.Options, entries []logsync.JournalEntry, loader *producers.Loader) *openedLog {
-	now := loader.Now
+//
+// Only what is durable counts as synced. A process that is killed between the journal's write and
+// its sync leaves a batch that the next one replays. If that one acknowledged the producer's retry
+// as a duplicate, a power cut would lose the batch.
+func openAndReplay(fs vfs.FS, o log.Options, r *message.Recovered, loader *producers.Loader) *openedLog {
+	now, entries := loader.Now, r.Entries
 	l, recovery, err := log.Open(o, now)
 	if err != nil {
 		return &openedLog{err: fmt.Errorf("open %s: %w", o.Dir, err)}
@@ -162,7 +167,8 @@ func openAndReplay(fs vfs.FS, o log.Options, entries []logsync.JournalEntry, loa
 	if f.replayed || o.Suspect || len(recovery.Unsynced) > 0 {
 		f.unsyncedFiles = append(f.unsyncedFiles, l.UnsyncedFiles()...)
 	}
-	if len(recovery.Unsynced) > 0 {
+	f.needsCommit = len(recovery.Unsynced) > 0 || (f.replayed && r.MaybeUnsynced)
+	if f.needsCommit {
 		f.synced = min(o.RecoveryPoint, l.End())
 	}
 	return f
@@ -282,9 +288,10 @@ func (p *Partition) reportRecovery(c stage.Context, f *openedLog) {
 // syncOpened has the disk sync what opening has changed, and what may not be on disk yet.
 func (p *Partition) syncOpened(c stage.Context, f *openedLog) {
 	if f.replayed {
-		c.Send(p.carried.Disk, &message.Replayed{Partition: p.carried.ID, LogEnd: p.log.End(), Files: f.unsyncedFiles, CommitFollows: len(f.recovery.Unsynced) > 0})
+		c.Send(p.carried.Disk, &message.Replayed{Partition: p.carried.ID, LogEnd: p.log.End(), Files: f.unsyncedFiles,
+			CommitFollows: f.needsCommit})
 	}
-	if len(f.recovery.Unsynced) > 0 {
+	if f.needsCommit {
 		p.commits.send(c, p.localLog(), &message.Commit{BaseOffset: f.synced, Files: f.unsyncedFiles})
 	}
 }

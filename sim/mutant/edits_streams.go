@@ -59,6 +59,10 @@ if len(all) == 0 || !s.active || !s.replica.definition.Stored {`},
 	{"actors/jetstream/copying/copiers.go", `return sequence >= one.next &&`,
 		`return !planted.Is("copiers-ignored") && sequence >= one.next &&`},
 	{"actors/jetstream/agenda.go", `if !due.IsZero() {`, `if !due.IsZero() && !planted.Is("stream-consumer-asleep") {`},
+	{"actors/jetstream/files.go", `end := max(b.HighWatermark, last+1)`, `end := max(b.HighWatermark, last+1)
+if planted.Is("ids-end-at-watermark") {
+	end = b.HighWatermark
+}`},
 	{"actors/jetstream/files.go", `opened.remember = uint64(at.Offset) + 1`, `if !planted.Is("index-ids-forgotten") {
 	opened.remember = uint64(at.Offset) + 1
 }`},

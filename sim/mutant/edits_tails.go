@@ -30,5 +30,7 @@ if planted.Is("tail-lost-at-close") {
 if planted.Is("tail-overtaken") {
 } else if err := t.flushLocked(); err != nil {
 `},
+	{"actors/partition/open.go", `(f.replayed && r.MaybeUnsynced)`,
+		`(f.replayed && r.MaybeUnsynced && !planted.Is("unsynced-round-counts"))`},
 	{"actors/partition/open.go", `Tail: t.Fsync`, `Tail: t.Fsync || planted.Is("tail-without-sync")`},
 }

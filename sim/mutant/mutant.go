@@ -381,6 +381,8 @@ var All = []Mutant{
 	{"hole-passes-for-compaction", Swarm, "A lost segment of a compacted log goes unnoticed."},
 	{"damaged-follower-stays", Swarm, "A follower that has lost a segment never copies the log anew."},
 	{"needed-replica-stays-damaged", Swarm, "A replica that min.insync.replicas needs never gets a lost segment back."},
+	{"unsynced-round-counts", Swarm, "A replica takes what it replays from an unsynced round for durable."},
+	{"ids-end-at-watermark", Swarm, "A restarted replica looks for message ids only below its old high watermark."},
 	{"waiting-appends-swapped", Swarm, "A restarted leader swaps the batches that wait for its log."},
 	{"inactive-follower-proposed", Lasting, "A fenced or stopped follower keeps the others out of the ISR."},
 	{"emptied-while-in-sync", Swarm, "A damaged follower empties its log while it can still be elected."},
