@@ -61,7 +61,8 @@ func newLastingRun(t *trial) *lastingRun {
 	}
 	r := &lastingRun{Lasting: t.scenario.Lasting, trial: t, readmissions: map[message.PartitionID]int{}}
 	for i, h := range t.hosts {
-		h.Disk.SetCapacity(lastingDiskBytes)
+		h.capacity = lastingDiskBytes
+		h.restoreCapacity()
 		for _, other := range t.hosts[:i] {
 			t.Mesh.Link(h.ID, other.ID).SetRoundTrip(200 * time.Microsecond) // so that it reports silence
 		}
@@ -106,7 +107,7 @@ func (r *lastingRun) endOtherFaults() {
 		t.store.faults = nil
 	}
 	for _, h := range t.hosts {
-		h.Disk.SetCapacity(lastingDiskBytes)
+		h.restoreCapacity()
 	}
 	// Only a client's timeout ends a request to a machine that has lost power.
 	t.nemesis.inject(Fault{Kind: ProxyDrop})

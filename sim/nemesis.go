@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -320,10 +321,14 @@ func (n *nemesis) fillDisk(h *host, left int64, duration time.Duration) {
 		n.failDisk(h)
 	}
 	h.Disk.SetCapacity(total - free + left)
-	n.later(duration, func() { h.Disk.SetCapacity(diskBytes) })
+	n.later(duration, func() { h.restoreCapacity() })
 }
 
 const diskBytes = 1 << 40
+
+// restoreCapacity gives the disk its usual size. A node that started on a larger one would keep no
+// ballast, because only a real node measures its disk at intervals.
+func (h *host) restoreCapacity() { h.Disk.SetCapacity(cmp.Or(h.capacity, diskBytes)) }
 
 // failDisk notes that a node's disk fails.
 func (n *nemesis) failDisk(h *host) {
@@ -393,7 +398,7 @@ func (n *nemesis) stop() {
 // clearDiskFaults makes the disk work again.
 func (h *host) clearDiskFaults() {
 	h.Disk.SetRates(vfs.Rates{})
-	h.Disk.SetCapacity(diskBytes)
+	h.restoreCapacity()
 	h.Disk.SetReadOnly(false)
 	h.Disk.SetDescriptors(0)
 	h.shortage = false

@@ -86,6 +86,8 @@ type host struct {
 	startedWithRack string
 	// left: the node is removed from the cluster, and never starts again.
 	left bool
+	// capacity is the usual size of its disk; 0: diskBytes.
+	capacity int64
 }
 
 func newTrial(s *Scenario, o Options) (*trial, error) {
