@@ -17,6 +17,8 @@ const (
 	slowRatio  = 8
 	slowProbes = 4
 	slowSpan   = 10 * time.Second
+	// witnessProbes take nearly all of slowSpan.
+	witnessProbes = 19
 	// erraticMean is the mean time from which a disk is slow although many of its probes are quick.
 	erraticMean = 400 * time.Millisecond
 	// recoveredRatio takes the place of slowRatio on probation, so a marginal disk stays out.
@@ -96,6 +98,10 @@ func isSlow(r *message.DiskReport) bool {
 
 func isConclusive(r *message.DiskReport) bool { return r.Span >= slowSpan && r.Probes >= slowProbes }
 
+// isWitness reports whether other disks can be compared with this one. A node that recovers reports
+// no span, and its recovery may last as long as a slow peer holds it up. Its quick probes count.
+func isWitness(r *message.DiskReport) bool { return isConclusive(r) || r.Probes >= witnessProbes }
+
 // pace returns the usual time of a probe. Occasional stalls do not change it.
 func pace(r *message.DiskReport) time.Duration {
 	if r.Mean >= erraticMean {
@@ -112,7 +118,7 @@ func outrunsHang(own, peer *message.DiskReport) bool {
 }
 
 func outrunsSlow(own, peer *message.DiskReport) bool {
-	return isConclusive(peer) && !isBusier(own.BytesPerSecond, peer.BytesPerSecond) &&
+	return isWitness(peer) && !isBusier(own.BytesPerSecond, peer.BytesPerSecond) &&
 		slowRatio*max(peer.Waiting, peer.Mean) <= pace(own)
 }
 

@@ -156,3 +156,13 @@ func TestFencingsOfManyNodesBlameNoLink(t *testing.T) {
 		}
 	}
 }
+
+// Its recovery can last as long as the slow disk does, if that one leads what it has to copy.
+func TestARecoveringNodeWithQuickProbesIsAWitness(t *testing.T) {
+	slow := &message.DiskReport{Probes: 12, Span: slowSpan, Quartile: time.Second, Mean: time.Second}
+	for probes, want := range map[int32]bool{5: false, 20: true} {
+		if got := outrunsSlow(slow, &message.DiskReport{Probes: probes, Mean: time.Millisecond}); got != want {
+			t.Errorf("with %d probes it is %v", probes, got)
+		}
+	}
+}
