@@ -68,6 +68,8 @@ for _, s := range t.stateTopics() {
 	{"actors/controller/metadata/metadata.go", `return t.image().Cordoned(n)`, `return t.image().Cordoned(n) && !planted.Is("cordon-ignored")`},
 	{"actors/controller/metadata/partitionchange.go", `if r.unclean || r.topicConfig("unclean.leader.election.enable") == "true" {`, `if r.unclean || planted.Is("unclean-always") || r.topicConfig("unclean.leader.election.enable") == "true" {`},
 	{"actors/controller/metadata/partitionchange.go", `if gone || r.bumpLeaderEpoch || p.Leader != was.Leader {`, `if (gone || r.bumpLeaderEpoch || p.Leader != was.Leader) && !planted.Is("leader-epoch-kept") {`},
+	{"actors/controller/requests.go", `|| k.mayBeTakenBack(c, r):`,
+		`|| (k.mayBeTakenBack(c, r) && !planted.Is("asker-remembered")):`},
 	{"actors/controller/requests.go", `asked := func(r request) bool { return r.caller.Address == asker }`, `
 if planted.Is("asker-remembered") {
 	return
