@@ -106,8 +106,12 @@ func (r *lastingRun) refusesNATSClients(node message.NodeID) bool {
 	return h.Up() && h.Image().LacksPeers(node, h.Stage.Now())
 }
 
-// endFault ends the checks of the fault, and repairs the disks. The nemesis undoes the rest.
+// endFault ends the checks of the fault, and repairs the disks. The nemesis undoes the rest, and
+// gives full disks room by enlarging them.
 func (r *lastingRun) endFault() {
+	for _, h := range r.trial.hosts {
+		h.capacity = 0
+	}
 	for _, h := range r.faulty {
 		h.Stall = world.Stall{}
 	}
