@@ -30,7 +30,10 @@ type tool struct {
 	hasCommands bool
 }
 
-var tools = []*tool{&topicsTool}
+var tools = []*tool{
+	&topicsTool, &producerTool, &consumerTool, &groupsTool, &configsTool, &aclsTool, &offsetsTool,
+	&apiVersionsTool, &clusterTool, &quorumTool, &cubTool,
+}
 
 // invocation is one run of a tool.
 type invocation struct {
