@@ -57,6 +57,8 @@ type Stream struct {
 	active bool
 	// incomplete is set while the stream is active without all records of earlier leaders.
 	incomplete bool
+	// wasPaused is set from a pause of the process until the coordinator has stored a state again.
+	wasPaused bool
 	// alarm is set for the next call of expire.
 	alarm alarm
 
@@ -125,6 +127,7 @@ func (s *Stream) connectParts() {
 
 // Receive handles a message, and then publishes what it has for clients.
 func (s *Stream) Receive(c stage.Context) {
+	s.noticePause(c)
 	if s.asked.answered(c) {
 		s.advance(c)
 	} else {
@@ -376,7 +379,7 @@ func (s *Stream) advance(c stage.Context) {
 		return
 	}
 	now, interest := c.Now(), interestOf(c)
-	if s.replica.maybeDeposed(c) {
+	if s.replica.maybeDeposed(c) || s.wasPaused {
 		s.alarm.set(c, now.Add(deposedCheck), &timerFired{})
 		return
 	}
