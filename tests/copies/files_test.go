@@ -140,7 +140,7 @@ func TestARefusedImportHasWrittenExactlyTheEarlierRecords(t *testing.T) {
 			c.refused(line+" --dry-run", "line 101 of")
 		}
 		wantKeys := func(count int) {
-			keys := slices.Sorted(strings.FieldsSeq(c.run("consume --until-end -f %k\\n " + topic)))
+			keys := slices.Sorted(strings.FieldsSeq(c.run("consume --raw --until-end -f %k\\n " + topic)))
 			isWhole := len(keys) == count && len(slices.Compact(keys)) == count
 			if !isWhole || keys[count-1] != fmt.Sprintf("%03d", count-1) {
 				t.Fatalf("%s has %q, want the first %d keys", topic, keys, count)

@@ -91,7 +91,9 @@ func TestCallersHaveTheirOwnRights(t *testing.T) {
 	const typed = `{"value_schema":"\"int\"","records":[{"value":1}]}`
 	s.withToken("root", time.Hour).in("avro").post("other", typed).want(200)
 	s.as("root", "secret").in("avro").post("other", typed).want(200)
-	ann.in("avro").post("other", typed).want(403, "schema registry")
+	ann.in("avro").post("other", typed).want(403, "no record was written")
+	ann.in("avro").post("other", strings.Replace(typed, "int", "long", 1)).want(403)
+	ann.in("avro").post("orders", strings.Replace(typed, "int", "double", 1)).want(200, `"value_schema_id":2`)
 
 	_, err := admin.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: "bob", Mechanism: kadm.ScramSha256}}, nil)
 	must(t, err)

@@ -396,7 +396,7 @@ func TestRefusedLetterHoldsUpNoOther(t *testing.T) {
 		letters[1].Key = nil
 		c.Write("orders.dead-letters", letters...)
 		var refused []int64
-		options := sdk.RedriveOptions{DeadLetters: []string{"orders.dead-letters"}, Report: func(l sdk.Letter) {
+		options := sdk.RedriveOptions{DeadLetters: orderLetters, ReplaceNewer: true, Report: func(l sdk.Letter) {
 			if l.Err != nil {
 				refused = append(refused, l.Offset)
 			}
