@@ -27,7 +27,7 @@ var cubTool = tool{
 		values: "bootstrap-server config security-protocol",
 		aliases: map[string]string{
 			"b": "bootstrap-server", "bootstrap_broker_list": "bootstrap-server", "bootstrap-broker-list": "bootstrap-server",
-			"c": "config", "s": "security-protocol", "security_protocol": "security-protocol", "zookeeper_connect": "zookeeper",
+			"c": "config", "s": "security-protocol", "security_protocol": "security-protocol",
 		},
 	},
 	run:         runCub,

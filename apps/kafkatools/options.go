@@ -15,7 +15,7 @@ type syntax struct {
 	values string
 	// optional ones take the next argument unless it looks like an option.
 	optional string
-	// refused are Kafka's other options. They make abbreviations ambiguous, as they do in Kafka.
+	// refused are Kafka's other options. They can make an abbreviation ambiguous.
 	refused string
 	// recent repeats the options that Kafka has added since 3.0. An abbreviation that was unique
 	// without them still works, such as --partition for --partitions.
@@ -51,7 +51,8 @@ func looksLikeOption(arg string) bool {
 }
 
 // parse reads a command line as the library jopt-simple does: an option has one dash or two, its
-// name can be abbreviated, and its value follows "=" or is the next argument.
+// name can be abbreviated, and its value follows "=" or is the next argument. Kafka 4.3 turns the
+// library's abbreviations off, so they only make more command lines work.
 func (s *syntax) parse(args []string) (*options, error) {
 	o := &options{}
 	for len(args) > 0 {
@@ -103,7 +104,7 @@ func (s *syntax) resolve(typed string) (string, error) {
 		}
 	}
 	switch {
-	case len(matches) == 0 && typed != "" && strings.HasPrefix("zookeeper", typed):
+	case len(matches) == 0 && typed != "" && strings.HasPrefix("zookeeper_connect", typed):
 		return "", usagef("--zookeeper is not supported, since there is no ZooKeeper: use --bootstrap-server HOST:PORT with the broker's address")
 	case len(matches) != 1:
 		return "", usagef("%s is not a recognized option", typed)

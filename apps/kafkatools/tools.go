@@ -62,7 +62,8 @@ func Names() (names []string) {
 }
 
 // Run runs the tool with one of the [Names], and returns its exit code. The end of ctx stands for
-// a signal: the producer then flushes, and the consumer commits and leaves its group.
+// a signal: the producer then flushes, and the consumer commits and leaves its group. Several
+// goroutines can write to problems at once.
 func Run(ctx context.Context, name string, args []string, in io.Reader, out, problems io.Writer) int {
 	i := slices.IndexFunc(tools, func(t *tool) bool { return t.name == name })
 	if i < 0 {

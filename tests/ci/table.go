@@ -179,6 +179,7 @@ func operationJobs() []*job {
 			job{name: "commands", packages: "cmd/..."},
 			job{name: "apply", packages: "apps/kubernetes tests/apply", watches: "apps/apply apps/manifest apps/security"},
 			job{name: "backups", packages: "apps/backups"},
+			job{name: "kafkatools", packages: "tests/kafkatools", watches: "apps/kafkatools"},
 			job{name: "readers", packages: "tests/readers", watches: "internal/client apps/connect/task"},
 			job{name: "balance", packages: "tests/balance", watches: "sdk/admin internal/placement"},
 			job{name: "doctor", packages: "tests/doctor", watches: "sdk/admin"},
