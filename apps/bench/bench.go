@@ -244,7 +244,8 @@ func (l Load) Latency(ctx context.Context) (Result, error) {
 	until := m.from.Add(l.Duration)
 	reading, stop := context.WithDeadline(ctx, until.Add(2*time.Second))
 	defer stop()
-	written := &meter{from: until, hist: m.hist} // counts failures only
+	written := l.meter() // only its failures count
+	written.progress = nil
 	var all sync.WaitGroup
 	all.Go(func() { l.consumeUntil(reading, reader, m) })
 	err = l.runProducers(ctx, written, until)
