@@ -30,7 +30,8 @@ func TestALeaderThatWakesFromAPauseDeliversNothingBeforeASave(t *testing.T) {
 		s.replica.leadership = &message.Leadership{}
 		c := alone{stagetest.New(message.StreamAt(1, s.replica.id), s, nil, 1)}
 		x := index.New(1, index.Files{})
-		s.consumers.add(consumer.New("S", server.ConsumerConfig{Name: "k", AckPolicy: server.AckExplicit}, c.Now(), x, false))
+		s.consumers.add(consumer.New("S", server.ConsumerConfig{Name: "k", AckPolicy: server.AckExplicit}, c.Now(), x,
+			false))
 		s.alarm.at = c.Now().Add(-overdue)
 		s.noticePause(c)
 		if asked := len(stagetest.Take[*message.SaveStreamState](c.Actor)); (asked == 1) != isPause {

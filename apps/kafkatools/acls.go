@@ -68,7 +68,8 @@ func runACLs(v *invocation) error {
 	v.exclude("principal", "add")
 	v.check(!v.has("producer") || v.has("topic"), "With --producer you must specify a --topic")
 	v.check(!v.has("idempotent") || v.has("producer"), "The --idempotent option is only available if --producer is set")
-	v.check(!v.has("consumer") || v.has("topic") && v.has("group") && (v.has("producer") || len(v.present("cluster transactional-id")) == 0),
+	fitsConsumer := v.has("producer") || len(v.present("cluster transactional-id")) == 0
+	v.check(!v.has("consumer") || (v.has("topic") && v.has("group") && fitsConsumer),
 		"With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option should be specified.")
 	resources := parseResources(v.options)
 	var rules []security.Rule
@@ -107,7 +108,7 @@ func parseResources(o *options) (all []resource) {
 		}
 	}
 	// Kafka ignores --cluster beside other types of patterns.
-	if o.has("idempotent") || o.has("cluster") && pattern == kmsg.ACLResourcePatternTypeLiteral {
+	if o.has("idempotent") || (o.has("cluster") && pattern == kmsg.ACLResourcePatternTypeLiteral) {
 		all = append(all, resource{kmsg.ACLResourceTypeCluster, "kafka-cluster", kmsg.ACLResourcePatternTypeLiteral})
 	}
 	return unique(all)
@@ -118,7 +119,8 @@ func parseRules(o *options, resources []resource) (rules []security.Rule) {
 	o.check(len(resources) > 0, "You must provide at least one resource: --topic <topic> or --cluster or --group <group>")
 	o.check(o.has("allow-principal") || o.has("deny-principal"), "You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.")
 	for _, r := range resources {
-		isSpecific := r.pattern == kmsg.ACLResourcePatternTypeLiteral || r.pattern == kmsg.ACLResourcePatternTypePrefixed
+		isSpecific := r.pattern == kmsg.ACLResourcePatternTypeLiteral ||
+			r.pattern == kmsg.ACLResourcePatternTypePrefixed
 		o.check(isSpecific, "A '--resource-pattern-type' value of '%s' is not valid when adding acls.", r.pattern)
 		for _, operation := range operationsOn(o, r.kind) {
 			rule := security.Rule{ResourceType: r.kind, Name: r.name, Pattern: r.pattern, Operation: operation}
@@ -130,7 +132,8 @@ func parseRules(o *options, resources []resource) (rules []security.Rule) {
 }
 
 // appendRules appends a rule for each principal and host that has a permission.
-func appendRules(rules []security.Rule, o *options, rule security.Rule, permission kmsg.ACLPermissionType) []security.Rule {
+func appendRules(rules []security.Rule, o *options, rule security.Rule,
+	permission kmsg.ACLPermissionType) []security.Rule {
 	prefix := strings.ToLower(permission.String())
 	hosts := o.all(prefix + "-host")
 	if hosts == nil {
@@ -150,12 +153,13 @@ func appendRules(rules []security.Rule, o *options, rule security.Rule, permissi
 
 // roles has the operations that --producer, --consumer and --idempotent stand for.
 var roles = map[string]map[kmsg.ACLResourceType]string{
-	"producer":   {kmsg.ACLResourceTypeTopic: "write describe create", kmsg.ACLResourceTypeTransactionalId: "write describe"},
+	"producer": {kmsg.ACLResourceTypeTopic: "write describe create",
+		kmsg.ACLResourceTypeTransactionalId: "write describe"},
 	"consumer":   {kmsg.ACLResourceTypeTopic: "read describe", kmsg.ACLResourceTypeGroup: "read"},
 	"idempotent": {kmsg.ACLResourceTypeCluster: "IdempotentWrite"},
 }
 
-// operationsOn returns those that --add allows or denies on a kind of resource.
+// operationsOn returns the operations that --add allows or denies on a kind of resource.
 func operationsOn(o *options, kind kmsg.ACLResourceType) (all []kmsg.ACLOperation) {
 	names := o.all("operation")
 	chosen := o.present("producer consumer idempotent")
@@ -234,7 +238,10 @@ func addRules(v *invocation, c *cluster, rules []security.Rule) error {
 			continue
 		}
 		v.printf("Adding ACLs for resource `%s`: \n %s\n", on, formatEntries(added))
-		if err := c.retry("createAcls", func(ctx context.Context) error { return security.CreateRules(ctx, c.client, added) }); err != nil {
+		if err := c.retry("createAcls", func(ctx context.Context) error {
+			return security.CreateRules(ctx, c.client,
+				added)
+		}); err != nil {
 			return err
 		}
 	}
@@ -259,7 +266,8 @@ func listRules(v *invocation, c *cluster, filters []resource) error {
 			return errors.New("expected a string in format principalType:principalName but got " + principal)
 		}
 		v.printf("ACLs for principal `%s`\n", principal)
-		printRules(slices.DeleteFunc(slices.Clone(rules), func(r security.Rule) bool { return r.Principal != principal }))
+		printRules(slices.DeleteFunc(slices.Clone(rules),
+			func(r security.Rule) bool { return r.Principal != principal }))
 	}
 	return nil
 }

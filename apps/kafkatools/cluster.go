@@ -50,7 +50,8 @@ func (v *invocation) connectAdmin() (*cluster, error) {
 // no connection yet. The cluster must be closed.
 func (v *invocation) connect(p clientProperties) (*cluster, error) {
 	p.setDefault("client.id", "adminclient-1")
-	timeout := p.duration(v.options, "default.api.timeout.ms", max(defaultTimeout, p.duration(v.options, "request.timeout.ms", 0)))
+	timeout := p.duration(v.options, "default.api.timeout.ms",
+		max(defaultTimeout, p.duration(v.options, "request.timeout.ms", 0)))
 	if v.err != nil {
 		return nil, v.err
 	}
@@ -71,7 +72,7 @@ func (c *cluster) retry(call string, attempt func(context.Context) error) error 
 	defer cancel()
 	for hasWarned := false; ctx.Err() == nil; delay.For(ctx, retryPause) {
 		err := attempt(ctx)
-		if err == nil || ctx.Err() == nil && !isTransient(err) {
+		if err == nil || (ctx.Err() == nil && !isTransient(err)) {
 			return err
 		}
 		if !hasWarned && ctx.Err() == nil {
@@ -147,7 +148,8 @@ func (c *cluster) supports(key kmsg.Key) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return slices.ContainsFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key.Int16() }), nil
+	return slices.ContainsFunc(versions.ApiKeys,
+		func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key.Int16() }), nil
 }
 
 func apiVersionsRequest() *kmsg.ApiVersionsRequest {
@@ -158,11 +160,13 @@ func apiVersionsRequest() *kmsg.ApiVersionsRequest {
 }
 
 // configs returns the settings of some resources of one type by their names, with their synonyms.
-func (c *cluster) configs(kind kmsg.ConfigResourceType, names ...string) (map[string][]kmsg.DescribeConfigsResponseResourceConfig, error) {
+func (c *cluster) configs(kind kmsg.ConfigResourceType,
+	names ...string) (map[string][]kmsg.DescribeConfigsResponseResourceConfig, error) {
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	request.IncludeSynonyms = true
 	for _, name := range names {
-		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name})
+		request.Resources = append(request.Resources,
+			kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name})
 	}
 	all := map[string][]kmsg.DescribeConfigsResponseResourceConfig{}
 	_, err := send(c, "describeConfigs", request, func(r *kmsg.DescribeConfigsResponse) error {

@@ -39,7 +39,8 @@ var configsTool = tool{
 
 // resourceTypes has the entity types with settings. The others have quotas.
 var resourceTypes = map[string]kmsg.ConfigResourceType{
-	"topics": kmsg.ConfigResourceTypeTopic, "brokers": kmsg.ConfigResourceTypeBroker, "groups": kmsg.ConfigResourceTypeGroupConfig,
+	"topics": kmsg.ConfigResourceTypeTopic, "brokers": kmsg.ConfigResourceTypeBroker,
+	"groups": kmsg.ConfigResourceTypeGroupConfig,
 }
 
 // entity is the subject of kafka-configs. Only users and clients can be combined.
@@ -151,7 +152,8 @@ func parseChanges(o *options) changes {
 					"to group values which contain commas."))
 				break
 			}
-			ch.set[strings.TrimSpace(parts[0])] = strings.TrimSpace(strings.NewReplacer("[", "", "]", "").Replace(parts[1]))
+			ch.set[strings.TrimSpace(parts[0])] = strings.TrimSpace(strings.NewReplacer("[", "", "]",
+				"").Replace(parts[1]))
 		}
 	}
 	for name := range ch.set {
@@ -181,12 +183,15 @@ func splitOutsideBrackets(s string, separator byte) (parts []string) {
 }
 
 func alterSettings(c *cluster, e entity, ch changes) error {
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: resourceTypes[e.types[0]], ResourceName: e.names[0]}
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: resourceTypes[e.types[0]],
+		ResourceName: e.names[0]}
 	for _, name := range ch.delete {
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete, Value: new("")})
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name,
+			Op: kmsg.IncrementalAlterConfigOpDelete, Value: new("")})
 	}
 	for _, name := range slices.Sorted(maps.Keys(ch.set)) {
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(ch.set[name])})
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name,
+			Op: kmsg.IncrementalAlterConfigOpSet, Value: new(ch.set[name])})
 	}
 	// franz-go does not wait for a broker that it has not found yet.
 	if _, err := c.brokers(); err != nil {
@@ -242,7 +247,8 @@ func describeSettings(v *invocation, c *cluster, e entity) error {
 		if err != nil {
 			return err
 		}
-		slices.SortFunc(found[name], func(a, b kmsg.DescribeConfigsResponseResourceConfig) int { return strings.Compare(a.Name, b.Name) })
+		slices.SortFunc(found[name],
+			func(a, b kmsg.DescribeConfigsResponseResourceConfig) int { return strings.Compare(a.Name, b.Name) })
 		for _, config := range found[name] {
 			if v.has("all") || sourceName(config.Source) == dynamic {
 				v.printf("  %s\n", formatSetting(&config))
@@ -257,7 +263,8 @@ func formatSetting(c *kmsg.DescribeConfigsResponseResourceConfig) string {
 	for _, s := range c.ConfigSynonyms {
 		synonyms = append(synonyms, sourceName(s.Source)+":"+s.Name+"="+orNull(s.Value))
 	}
-	return fmt.Sprintf("%s=%s sensitive=%t synonyms={%s}", c.Name, orNull(c.Value), c.IsSensitive, strings.Join(synonyms, ", "))
+	return fmt.Sprintf("%s=%s sensitive=%t synonyms={%s}", c.Name, orNull(c.Value), c.IsSensitive,
+		strings.Join(synonyms, ", "))
 }
 
 // existingEntities returns the names of an entity's type in Kafka's order.
@@ -288,7 +295,8 @@ func existingGroup(c *cluster, name string) ([]string, error) {
 	isSet := func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
 		return sourceName(c.Source) == "DYNAMIC_GROUP_CONFIG"
 	}
-	if slices.ContainsFunc(found[name], isSet) || slices.ContainsFunc(groups.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return g.Group == name }) {
+	if slices.ContainsFunc(found[name], isSet) ||
+		slices.ContainsFunc(groups.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return g.Group == name }) {
 		return []string{name}, err
 	}
 	return nil, err

@@ -78,7 +78,8 @@ func alterCredentials(c *cluster, user string, ch changes) error {
 		case parts[2] == "":
 			return errors.New("Password must not be empty")
 		}
-		upserts = append(upserts, kadm.UpsertSCRAM{User: user, Mechanism: mechanisms[name], Iterations: int32(iterations), Password: parts[2]})
+		upserts = append(upserts, kadm.UpsertSCRAM{User: user, Mechanism: mechanisms[name],
+			Iterations: int32(iterations), Password: parts[2]})
 	}
 	return c.retry("alterUserScramCredentials", func(ctx context.Context) error {
 		results, err := kadm.NewClient(c.client).AlterUserSCRAMs(ctx, deletions, upserts)
@@ -126,7 +127,7 @@ func alterQuotas(c *cluster, e entity, ch changes) error {
 	return err
 }
 
-// quotas returns those of the entities that have exactly the types of e, and its names.
+// quotas returns the quotas of the entities that have exactly the types of e, and its names.
 func (c *cluster) quotas(e entity) ([]kmsg.DescribeClientQuotasResponseEntry, error) {
 	request := &kmsg.DescribeClientQuotasRequest{Strict: true}
 	for i, kind := range e.types {
@@ -166,7 +167,8 @@ func describeQuotasAndUsers(v *invocation, c *cluster, e entity) error {
 	}
 	for _, q := range hashOrder(all, len(all), quotaHash) {
 		var values []string
-		for _, value := range hashOrder(q.Values, len(q.Values), func(v kmsg.DescribeClientQuotasResponseEntryValue) uint32 { return stringHash(v.Key) }) {
+		for _, value := range hashOrder(q.Values, len(q.Values),
+			func(v kmsg.DescribeClientQuotasResponseEntryValue) uint32 { return stringHash(v.Key) }) {
 			values = append(values, value.Key+"="+formatFloat(value.Value, 64))
 		}
 		v.printf("Quota configs for %s are %s\n", formatQuotaEntity(q.Entity), strings.Join(values, ", "))
@@ -178,9 +180,10 @@ func describeQuotasAndUsers(v *invocation, c *cluster, e entity) error {
 	for _, name := range e.names {
 		request.Users = append(request.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: name})
 	}
-	r, err := send(c, "describeUserScramCredentials", request, func(r *kmsg.DescribeUserSCRAMCredentialsResponse) error {
-		return responseError(r.ErrorCode, r.ErrorMessage)
-	})
+	r, err := send(c, "describeUserScramCredentials", request,
+		func(r *kmsg.DescribeUserSCRAMCredentialsResponse) error {
+			return responseError(r.ErrorCode, r.ErrorMessage)
+		})
 	if err != nil {
 		return err
 	}

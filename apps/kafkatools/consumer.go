@@ -88,7 +88,8 @@ func runConsumer(v *invocation) error {
 	if ms := v.integer("timeout-ms", 64, -1); ms >= 0 && ms < forever.Milliseconds() {
 		c.timeout = time.Duration(ms) * time.Millisecond
 	}
-	c.formatter = newFormatter(v.options, formatterConfig(v.options, v.renamed("property", "formatter-property", notice)))
+	c.formatter = newFormatter(v.options, formatterConfig(v.options,
+		v.renamed("property", "formatter-property", notice)))
 	c.limit = v.integer("max-messages", 32, -1)
 	commitInterval := p.duration(v.options, "auto.commit.interval.ms", 5*time.Second)
 	admin, err := v.connect(p)
@@ -166,9 +167,11 @@ func sourceOptions(o *options, p clientProperties) []kgo.Opt {
 	}
 	if o.has("partition") {
 		partition := int32(o.integer("partition", 32, 0))
-		return append(options, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{o.value("topic"): {partition: startOffset(o)}}))
+		return append(options,
+			kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{o.value("topic"): {partition: startOffset(o)}}))
 	}
-	options = append(options, kgo.ConsumerGroup(p["group.id"]), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), balancers(o, p))
+	options = append(options, kgo.ConsumerGroup(p["group.id"]), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
+		balancers(o, p))
 	if o.has("topic") {
 		return append(options, kgo.ConsumeTopics(o.value("topic")))
 	}
@@ -197,7 +200,8 @@ func balancers(o *options, p clientProperties) kgo.Opt {
 	const prefix = "org.apache.kafka.clients.consumer."
 	known := map[string]kgo.GroupBalancer{
 		prefix + "RangeAssignor": kgo.RangeBalancer(), prefix + "RoundRobinAssignor": kgo.RoundRobinBalancer(),
-		prefix + "StickyAssignor": kgo.StickyBalancer(), prefix + "CooperativeStickyAssignor": kgo.CooperativeStickyBalancer(),
+		prefix + "StickyAssignor":            kgo.StickyBalancer(),
+		prefix + "CooperativeStickyAssignor": kgo.CooperativeStickyBalancer(),
 	}
 	p.setDefault("partition.assignment.strategy", prefix+"RangeAssignor,"+prefix+"CooperativeStickyAssignor")
 	var chosen []kgo.GroupBalancer
@@ -263,7 +267,8 @@ func (c *consumer) logEnd(err error) {
 // second, so that an idle consumer commits too.
 func (c *consumer) poll(remaining time.Duration) (kgo.Fetches, error) {
 	if remaining <= 0 {
-		return nil, newException(kerr.RequestTimedOut, fmt.Sprintf("No record has arrived for %d ms.", c.timeout.Milliseconds()))
+		return nil, newException(kerr.RequestTimedOut,
+			fmt.Sprintf("No record has arrived for %d ms.", c.timeout.Milliseconds()))
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, min(remaining, time.Second))
 	defer cancel()
@@ -280,7 +285,8 @@ func (c *consumer) poll(remaining time.Duration) (kgo.Fetches, error) {
 func isFinal(err error) bool {
 	_, isOfGroup := errors.AsType[*kgo.ErrGroupSession](err)
 	_, isLoss := errors.AsType[*kgo.ErrDataLoss](err)
-	rejoins := errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.FencedMemberEpoch)
+	rejoins := errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.IllegalGeneration) ||
+		errors.Is(err, kerr.FencedMemberEpoch)
 	switch {
 	case errors.Is(err, polling.ErrDamaged):
 		return true

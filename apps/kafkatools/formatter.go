@@ -17,7 +17,7 @@ type deserializer struct {
 	text func([]byte) string
 }
 
-// deserializers has those of org.apache.kafka.common.serialization.
+// deserializers has the classes of org.apache.kafka.common.serialization.
 var deserializers = map[string]deserializer{
 	"StringDeserializer":  {0, func(b []byte) string { return validUTF8(string(b)) }},
 	"ShortDeserializer":   {2, func(b []byte) string { return fmt.Sprint(int16(binary.BigEndian.Uint16(b))) }},
@@ -26,7 +26,8 @@ var deserializers = map[string]deserializer{
 	"FloatDeserializer": {4, func(b []byte) string {
 		return formatFloat(float64(math.Float32frombits(binary.BigEndian.Uint32(b))), 32)
 	}},
-	"DoubleDeserializer": {8, func(b []byte) string { return formatFloat(math.Float64frombits(binary.BigEndian.Uint64(b)), 64) }},
+	"DoubleDeserializer": {8,
+		func(b []byte) string { return formatFloat(math.Float64frombits(binary.BigEndian.Uint64(b)), 64) }},
 }
 
 const serialization = "org.apache.kafka.common.serialization."
@@ -46,7 +47,8 @@ func newFormatter(o *options, given map[string]string) *formatter {
 	o.refuseOthers(given, "print."+strings.ReplaceAll(formatterColumns, " ", " print.")+
 		" key.separator line.separator headers.separator null.literal key.deserializer value.deserializer headers.deserializer")
 	f := &formatter{properties: map[string]string{
-		"print.value": "true", "key.separator": "\t", "line.separator": "\n", "headers.separator": ",", "null.literal": "null",
+		"print.value": "true", "key.separator": "\t", "line.separator": "\n", "headers.separator": ",",
+		"null.literal": "null",
 	}}
 	for name, value := range given {
 		f.properties[name] = value

@@ -31,7 +31,8 @@ var offsetsTool = tool{
 }
 
 var (
-	namedTimes    = map[string]int64{"": latest, "latest": latest, "earliest": earliest, "max-timestamp": -3, "earliest-local": -4, "latest-tiered": -5}
+	namedTimes = map[string]int64{"": latest, "latest": latest, "earliest": earliest, "max-timestamp": -3,
+		"earliest-local": -4, "latest-tiered": -5}
 	partitionRule = regexp.MustCompile(`^([^:,]*)(?::(?:([0-9]*)|([0-9]*)-([0-9]*)))?$`)
 )
 

@@ -60,7 +60,8 @@ func runGroups(v *invocation) error {
 	defer c.close()
 	c.timeout = timeout
 	run := map[string]func(*invocation, *cluster) error{
-		"list": listGroups, "describe": describeGroups, "delete": deleteGroups, "reset-offsets": resetOffsets, "delete-offsets": deleteOffsets,
+		"list": listGroups, "describe": describeGroups, "delete": deleteGroups, "reset-offsets": resetOffsets,
+		"delete-offsets": deleteOffsets,
 	}[action]
 	err = run(v, c)
 	if _, isUsage := errors.AsType[usageError](err); isUsage || err == nil || v.ctx.Err() != nil {
@@ -101,15 +102,20 @@ func checkGroupOptions(v *invocation, action string) {
 
 // consumerGroups returns the groups of consumers in Kafka's order, without those of other programs.
 func (c *cluster) consumerGroups() ([]kmsg.ListGroupsResponseGroup, error) {
-	r, err := send(c, "listGroups", kmsg.NewPtrListGroupsRequest(), func(r *kmsg.ListGroupsResponse) error { return responseError(r.ErrorCode, nil) })
+	r, err := send(c, "listGroups", kmsg.NewPtrListGroupsRequest(),
+		func(r *kmsg.ListGroupsResponse) error { return responseError(r.ErrorCode, nil) })
 	if err != nil {
 		return nil, err
 	}
-	groups := slices.DeleteFunc(r.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return g.ProtocolType != "" && g.ProtocolType != "consumer" })
-	return hashOrder(groups, defaultCapacity, func(g kmsg.ListGroupsResponseGroup) uint32 { return stringHash(g.Group) }), nil
+	groups := slices.DeleteFunc(r.Groups, func(g kmsg.ListGroupsResponseGroup) bool {
+		return g.ProtocolType != "" &&
+			g.ProtocolType != "consumer"
+	})
+	return hashOrder(groups, defaultCapacity,
+		func(g kmsg.ListGroupsResponseGroup) uint32 { return stringHash(g.Group) }), nil
 }
 
-// chosenGroups returns those of --group, or else all.
+// chosenGroups returns the values of --group, or else all.
 func chosenGroups(v *invocation, c *cluster) (names []string, err error) {
 	if v.has("group") {
 		return unique(v.all("group")), nil
@@ -184,7 +190,8 @@ func listGroups(v *invocation, c *cluster) error {
 	for _, g := range groups {
 		if hasType(g.GroupType) && hasState(g.GroupState) {
 			t.columns[0].width = max(t.columns[0].width, width(g.Group)+10)
-			t.add(row{"GROUP": g.Group, "TYPE": knownName(groupTypes, g.GroupType), "STATE": knownName(groupStates, g.GroupState)})
+			t.add(row{"GROUP": g.Group, "TYPE": knownName(groupTypes, g.GroupType),
+				"STATE": knownName(groupStates, g.GroupState)})
 		}
 	}
 	v.printf("%s\n", t.String())
@@ -199,12 +206,13 @@ func deleteGroups(v *invocation, c *cluster) error {
 	var deleted []string
 	var failures strings.Builder
 	for _, name := range hashOrder(names, defaultCapacity, stringHash) {
-		_, err := send(c, "deleteConsumerGroups", &kmsg.DeleteGroupsRequest{Groups: []string{name}}, func(r *kmsg.DeleteGroupsResponse) (err error) {
-			for _, g := range r.Groups {
-				err = responseError(g.ErrorCode, nil)
-			}
-			return err
-		})
+		_, err := send(c, "deleteConsumerGroups", &kmsg.DeleteGroupsRequest{Groups: []string{name}},
+			func(r *kmsg.DeleteGroupsResponse) (err error) {
+				for _, g := range r.Groups {
+					err = responseError(g.ErrorCode, nil)
+				}
+				return err
+			})
 		if err != nil {
 			fmt.Fprintf(&failures, "* Group '%s' could not be deleted due to: %s\n", name, withClass(err))
 		} else {
@@ -275,7 +283,8 @@ func deleteOffsets(v *invocation, c *cluster) error {
 	}
 	t := table{columns: []column{{"TOPIC", 15, true}, {"PARTITION", 10, false}, {"STATUS", 15, false}}}
 	asText := func(p topicPartition) string { return p.topic + strconv.Itoa(int(p.partition)) }
-	for _, p := range slices.SortedFunc(maps.Keys(results), func(a, b topicPartition) int { return strings.Compare(asText(a), asText(b)) }) {
+	for _, p := range slices.SortedFunc(maps.Keys(results),
+		func(a, b topicPartition) int { return strings.Compare(asText(a), asText(b)) }) {
 		r := row{"TOPIC": p.topic, "PARTITION": numberCell(p.partition), "STATUS": "Successful"}
 		if results[p] != nil {
 			r["STATUS"] = "Error: " + withClass(results[p])
@@ -298,7 +307,8 @@ func (c *cluster) deleteOffsets(group string, partitions []topicPartition, resul
 		}
 		request.Topics = append(request.Topics, t)
 	}
-	r, err := send(c, "deleteConsumerGroupOffsets", request, func(r *kmsg.OffsetDeleteResponse) error { return responseError(r.ErrorCode, nil) })
+	r, err := send(c, "deleteConsumerGroupOffsets", request,
+		func(r *kmsg.OffsetDeleteResponse) error { return responseError(r.ErrorCode, nil) })
 	for _, p := range partitions {
 		results[p] = err
 	}

@@ -72,37 +72,44 @@ func (c *cluster) describeConsumerGroup(name string) (*group, error) {
 		return all
 	}
 	found := r.Groups[0]
-	g := &group{name: name, state: knownName(groupStates, found.State), assignor: found.AssignorName, epoch: found.Epoch, targetEpoch: found.AssignmentEpoch}
+	g := &group{name: name, state: knownName(groupStates, found.State), assignor: found.AssignorName,
+		epoch: found.Epoch, targetEpoch: found.AssignmentEpoch}
 	for _, m := range found.Members {
 		g.members = append(g.members, member{
-			id: m.MemberID, instance: *cmp.Or(m.InstanceID, new("")), host: m.ClientHost, clientID: m.ClientID, epoch: m.MemberEpoch,
-			assigned: partitions(m.Assignment), target: partitions(m.TargetAssignment), upgraded: map[int8]string{0: "false", 1: "true"}[m.MemberType],
+			id: m.MemberID, instance: *cmp.Or(m.InstanceID, new("")), host: m.ClientHost, clientID: m.ClientID,
+			epoch:    m.MemberEpoch,
+			assigned: partitions(m.Assignment), target: partitions(m.TargetAssignment),
+			upgraded: map[int8]string{0: "false", 1: "true"}[m.MemberType],
 		})
 	}
 	return g, nil
 }
 
 func (c *cluster) describeClassicGroup(name string) (*group, error) {
-	r, err := send(c, "describeConsumerGroups", &kmsg.DescribeGroupsRequest{Groups: []string{name}}, func(r *kmsg.DescribeGroupsResponse) error {
-		if len(r.Groups) != 1 {
-			return kerr.UnknownServerError
-		}
-		return responseError(r.Groups[0].ErrorCode, r.Groups[0].ErrorMessage)
-	})
+	r, err := send(c, "describeConsumerGroups", &kmsg.DescribeGroupsRequest{Groups: []string{name}},
+		func(r *kmsg.DescribeGroupsResponse) error {
+			if len(r.Groups) != 1 {
+				return kerr.UnknownServerError
+			}
+			return responseError(r.Groups[0].ErrorCode, r.Groups[0].ErrorMessage)
+		})
 	if err != nil {
 		return nil, err
 	}
 	found := r.Groups[0]
 	if found.ProtocolType != "" && found.ProtocolType != "consumer" {
-		return nil, &exception{class: "java.lang.IllegalArgumentException", message: fmt.Sprintf("GroupId %s is not a consumer group (%s).", name, found.ProtocolType)}
+		return nil, &exception{class: "java.lang.IllegalArgumentException",
+			message: fmt.Sprintf("GroupId %s is not a consumer group (%s).", name, found.ProtocolType)}
 	}
-	g := &group{name: name, state: knownName(groupStates, found.State), assignor: found.Protocol, epoch: -1, targetEpoch: -1}
+	g := &group{name: name, state: knownName(groupStates, found.State), assignor: found.Protocol, epoch: -1,
+		targetEpoch: -1}
 	for _, m := range found.Members {
 		var assignment kmsg.ConsumerMemberAssignment
 		if err := assignment.ReadFrom(m.MemberAssignment); err != nil && len(m.MemberAssignment) > 0 {
 			return nil, fmt.Errorf("the assignment of %s cannot be read: %w", m.MemberID, err)
 		}
-		described := member{id: m.MemberID, instance: *cmp.Or(m.InstanceID, new("")), host: m.ClientHost, clientID: m.ClientID, epoch: -1}
+		described := member{id: m.MemberID, instance: *cmp.Or(m.InstanceID, new("")), host: m.ClientHost,
+			clientID: m.ClientID, epoch: -1}
 		for _, t := range assignment.Topics {
 			described.assigned = appendPartitions(described.assigned, t.Topic, t.Partitions)
 		}
@@ -187,7 +194,8 @@ func offsetsTable(c *cluster, g *group, verbose bool) (*table, error) {
 	if err != nil {
 		return nil, err
 	}
-	owners := slices.SortedStableFunc(slices.Values(g.members), func(a, b member) int { return len(b.assigned) - len(a.assigned) })
+	owners := slices.SortedStableFunc(slices.Values(g.members),
+		func(a, b member) int { return len(b.assigned) - len(a.assigned) })
 	var all []topicPartition
 	unassigned := maps.Clone(commits)
 	for _, m := range owners {
@@ -202,17 +210,20 @@ func offsetsTable(c *cluster, g *group, verbose bool) (*table, error) {
 	if err != nil {
 		return nil, err
 	}
-	ends, err := c.listOffsets(slices.DeleteFunc(all, func(p topicPartition) bool { return !hasLeader[p] }), latest, false)
+	ends, err := c.listOffsets(slices.DeleteFunc(all, func(p topicPartition) bool { return !hasLeader[p] }), latest,
+		false)
 	if err != nil {
 		return nil, err
 	}
 	t := &table{columns: []column{{"GROUP", 15, true}, {"TOPIC", 15, true}, {"PARTITION", 10, false}}}
 	t.columnIf(verbose, column{"LEADER-EPOCH", 15, false})
-	t.columns = append(t.columns, column{"CURRENT-OFFSET", 15, false}, column{"LOG-END-OFFSET", 15, false}, column{"LAG", 15, false},
+	t.columns = append(t.columns, column{"CURRENT-OFFSET", 15, false}, column{"LOG-END-OFFSET", 15, false},
+		column{"LAG", 15, false},
 		column{"CONSUMER-ID", 15, true}, column{"HOST", 15, true}, column{"CLIENT-ID", 0, false})
 	for _, m := range append(owners, nobody) {
 		for _, p := range slices.SortedFunc(slices.Values(m.assigned), comparePartitions) {
-			r := row{"GROUP": g.name, "TOPIC": p.topic, "PARTITION": numberCell(p.partition), "LEADER-EPOCH": missing, "CURRENT-OFFSET": missing,
+			r := row{"GROUP": g.name, "TOPIC": p.topic, "PARTITION": numberCell(p.partition), "LEADER-EPOCH": missing,
+				"CURRENT-OFFSET": missing,
 				"LOG-END-OFFSET": missing, "LAG": missing, "CONSUMER-ID": m.id, "HOST": m.host, "CLIENT-ID": m.clientID}
 			commit, hasCommit := commits[p]
 			if hasCommit {
@@ -235,16 +246,21 @@ func membersTable(g *group, verbose bool) *table {
 	some := func(test func(member) bool) bool { return slices.ContainsFunc(g.members, test) }
 	t := &table{columns: []column{{"GROUP", 15, true}, {"CONSUMER-ID", 15, true}}}
 	t.columnIf(some(func(m member) bool { return m.instance != "" }), column{"GROUP-INSTANCE-ID", 17, true})
-	t.columns = append(t.columns, column{"HOST", 15, true}, column{"CLIENT-ID", 15, true}, column{"#PARTITIONS", 15, false})
+	t.columns = append(t.columns, column{"HOST", 15, true}, column{"CLIENT-ID", 15, true},
+		column{"#PARTITIONS", 15, false})
 	t.columnIf(!verbose, column{}) // the lines end with one more space
 	t.columnIf(verbose, column{"CURRENT-EPOCH", 15, false}, column{"CURRENT-ASSIGNMENT", 20, true},
 		column{"TARGET-EPOCH", 15, false}, column{"TARGET-ASSIGNMENT", 20, true})
-	isMixed := some(func(m member) bool { return m.upgraded == "true" }) && some(func(m member) bool { return m.upgraded == "false" })
+	isMixed := some(func(m member) bool { return m.upgraded == "true" }) &&
+		some(func(m member) bool { return m.upgraded == "false" })
 	t.columnIf(verbose && isMixed, column{"UPGRADED", 0, false})
 	for _, m := range g.members {
-		t.add(row{"GROUP": g.name, "CONSUMER-ID": m.id, "GROUP-INSTANCE-ID": m.instance, "HOST": m.host, "CLIENT-ID": m.clientID,
-			"#PARTITIONS": numberCell(len(m.assigned)), "CURRENT-EPOCH": numberCell(m.epoch), "CURRENT-ASSIGNMENT": assignmentCell(m.assigned),
-			"TARGET-EPOCH": numberCell(g.targetEpoch), "TARGET-ASSIGNMENT": assignmentCell(m.target), "UPGRADED": cmp.Or(m.upgraded, missing)})
+		t.add(row{"GROUP": g.name, "CONSUMER-ID": m.id, "GROUP-INSTANCE-ID": m.instance, "HOST": m.host,
+			"CLIENT-ID":   m.clientID,
+			"#PARTITIONS": numberCell(len(m.assigned)), "CURRENT-EPOCH": numberCell(m.epoch),
+			"CURRENT-ASSIGNMENT": assignmentCell(m.assigned),
+			"TARGET-EPOCH":       numberCell(g.targetEpoch), "TARGET-ASSIGNMENT": assignmentCell(m.target),
+			"UPGRADED": cmp.Or(m.upgraded, missing)})
 	}
 	return t
 }
@@ -276,7 +292,8 @@ func stateTable(c *cluster, g *group, verbose bool) (*table, error) {
 		return nil, err
 	}
 	at := r.Coordinators[0]
-	t := &table{columns: []column{{"GROUP", 15, true}, {"COORDINATOR (ID)", 25, true}, {"ASSIGNMENT-STRATEGY", 20, false}, {"STATE", 20, false}}}
+	t := &table{columns: []column{{"GROUP", 15, true}, {"COORDINATOR (ID)", 25, true},
+		{"ASSIGNMENT-STRATEGY", 20, false}, {"STATE", 20, false}}}
 	t.columnIf(verbose, column{"GROUP-EPOCH", 15, false}, column{"TARGET-ASSIGNMENT-EPOCH", 25, false})
 	t.columns = append(t.columns, column{"#MEMBERS", 0, false})
 	t.add(row{"GROUP": g.name, "COORDINATOR (ID)": fmt.Sprintf("%s:%d  (%d)", at.Host, at.Port, at.NodeID),

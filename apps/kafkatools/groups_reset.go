@@ -32,7 +32,8 @@ func resetOffsets(v *invocation, c *cluster) error {
 	if err != nil {
 		return err
 	}
-	t := table{columns: []column{{"GROUP", 15, true}, {"TOPIC", 15, true}, {"PARTITION", 10, false}, {"NEW-OFFSET", 0, false}}}
+	t := table{columns: []column{{"GROUP", 15, true}, {"TOPIC", 15, true}, {"PARTITION", 10, false},
+		{"NEW-OFFSET", 0, false}}}
 	for _, name := range hashOrder(names, defaultCapacity, stringHash) {
 		offsets, err := (&reset{v, c, name}).run()
 		if err != nil {
@@ -40,7 +41,8 @@ func resetOffsets(v *invocation, c *cluster) error {
 		}
 		t.columns[0].width = max(t.columns[0].width, width(name))
 		for _, p := range hashOrder(sortedPartitions(offsets), defaultCapacity, topicPartition.hash) {
-			t.add(row{"GROUP": name, "TOPIC": p.topic, "PARTITION": numberCell(p.partition), "NEW-OFFSET": numberCell(offsets[p])})
+			t.add(row{"GROUP": name, "TOPIC": p.topic, "PARTITION": numberCell(p.partition),
+				"NEW-OFFSET": numberCell(offsets[p])})
 		}
 	}
 	if v.has("export") {

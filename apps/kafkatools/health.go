@@ -26,8 +26,9 @@ var cubTool = tool{
 	syntax: syntax{
 		values: "bootstrap-server config security-protocol",
 		aliases: map[string]string{
-			"b": "bootstrap-server", "bootstrap_broker_list": "bootstrap-server", "bootstrap-broker-list": "bootstrap-server",
-			"c": "config", "s": "security-protocol", "security_protocol": "security-protocol",
+			"b": "bootstrap-server", "bootstrap_broker_list": "bootstrap-server",
+			"bootstrap-broker-list": "bootstrap-server",
+			"c":                     "config", "s": "security-protocol", "security_protocol": "security-protocol",
 		},
 	},
 	run:         runCub,
@@ -156,7 +157,8 @@ func runQuorum(v *invocation) error {
 			return cmp.Or[error](responseError(r.ErrorCode, r.ErrorMessage), kerr.UnknownServerError)
 		}
 		quorum = r.Topics[0].Partitions[0]
-		leader = slices.IndexFunc(quorum.CurrentVoters, func(s replicaState) bool { return s.ReplicaID == quorum.LeaderID })
+		leader = slices.IndexFunc(quorum.CurrentVoters,
+			func(s replicaState) bool { return s.ReplicaID == quorum.LeaderID })
 		if quorum.ErrorCode == 0 && leader < 0 {
 			return kerr.LeaderNotAvailable
 		}
@@ -199,9 +201,11 @@ func formatReplicas(replicas []replicaState, nodes []kmsg.DescribeQuorumResponse
 			text += fmt.Sprintf(`, "directoryId": "%s"`, formatUUID(r.ReplicaDirectoryID))
 		}
 		var endpoints []string
-		if i := slices.IndexFunc(nodes, func(n kmsg.DescribeQuorumResponseNode) bool { return n.NodeID == r.ReplicaID }); i >= 0 {
+		if i := slices.IndexFunc(nodes,
+			func(n kmsg.DescribeQuorumResponseNode) bool { return n.NodeID == r.ReplicaID }); i >= 0 {
 			for _, l := range nodes[i].Listeners {
-				endpoints = append(endpoints, fmt.Sprintf(`"%s://%s"`, l.Name, net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port)))))
+				endpoints = append(endpoints, fmt.Sprintf(`"%s://%s"`, l.Name,
+					net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port)))))
 			}
 		}
 		if endpoints != nil {

@@ -10,7 +10,7 @@ import (
 	"unicode/utf16"
 )
 
-// defaultCapacity is that of a HashMap whose constructor gets none.
+// defaultCapacity is the capacity of a HashMap whose constructor gets none.
 const defaultCapacity = 16
 
 // hashOrder returns items in the order in which Java iterates over a HashMap with an initial
@@ -51,7 +51,7 @@ func formatFloat(f float64, bits int) string {
 		return "Infinity"
 	case math.IsInf(f, -1):
 		return "-Infinity"
-	case size == 0 || size >= 1e-3 && size < 1e7:
+	case size == 0 || (size >= 1e-3 && size < 1e7):
 		return withPoint(strconv.FormatFloat(f, 'f', -1, bits))
 	}
 	digits, exponent, _ := strings.Cut(strconv.FormatFloat(f, 'e', -1, bits), "e")

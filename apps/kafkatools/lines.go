@@ -65,7 +65,8 @@ func newLineParser(o *options, given map[string]string) *lineParser {
 	o.refuseOthers(given, `topic parse.key key.separator parse.headers headers.delimiter headers.separator headers.key.separator
 		ignore.error null.marker key.serializer value.serializer`)
 	defaults := map[string]string{
-		"topic": o.value("topic"), "key.separator": "\t", "headers.delimiter": "\t", "headers.separator": ",", "headers.key.separator": ":",
+		"topic": o.value("topic"), "key.separator": "\t", "headers.delimiter": "\t", "headers.separator": ",",
+		"headers.key.separator": ":",
 	}
 	for name, value := range defaults {
 		if _, ok := given[name]; !ok {

@@ -118,7 +118,7 @@ func (o *options) has(name string) bool {
 	return slices.ContainsFunc(o.given, func(g option) bool { return g.name == name })
 }
 
-// present returns those of some options that the command line has.
+// present returns the named options that the command line has.
 func (o *options) present(names string) []string {
 	return slices.DeleteFunc(strings.Fields(names), func(name string) bool { return !o.has(name) })
 }
@@ -133,7 +133,7 @@ func (o *options) all(name string) (values []string) {
 	return values
 }
 
-// value returns that of an option that cannot be repeated. It is empty if there is none.
+// value returns the value of an option that cannot be repeated. It is empty if there is none.
 func (o *options) value(name string) string {
 	values := o.all(name)
 	if len(values) == 0 {

@@ -10,7 +10,8 @@ import (
 func TestParse(t *testing.T) {
 	s := syntax{
 		switches: "list all all-topics", values: "topic topic-id partitions server", optional: "state",
-		refused: "partition-limit reader", recent: "partition-limit", aliases: map[string]string{"broker-list": "server"},
+		refused: "partition-limit reader", recent: "partition-limit",
+		aliases: map[string]string{"broker-list": "server"},
 	}
 	for line, want := range map[string]string{
 		"--list --topic a":       "list topic=a",

@@ -33,7 +33,7 @@ func sortedPartitions[V any](m map[topicPartition]V) []topicPartition {
 	return slices.SortedFunc(maps.Keys(m), comparePartitions)
 }
 
-// partitionsOf returns those of a topic in the order of their numbers.
+// partitionsOf returns a topic's partitions in the order of their numbers.
 func partitionsOf(t *kmsg.MetadataResponseTopic) (all []topicPartition) {
 	for _, p := range t.Partitions {
 		all = append(all, topicPartition{*t.Topic, p.Partition})
@@ -73,7 +73,8 @@ func topicsOf(partitions []topicPartition) (topics []string) {
 
 // listOffsets returns the offset of each partition at a timestamp. It is -1 if no record is that
 // new. With onlyCommitted, a log ends before its first open transaction.
-func (c *cluster) listOffsets(partitions []topicPartition, timestamp int64, onlyCommitted bool) (map[topicPartition]int64, error) {
+func (c *cluster) listOffsets(partitions []topicPartition, timestamp int64,
+	onlyCommitted bool) (map[topicPartition]int64, error) {
 	offsets := map[topicPartition]int64{}
 	if len(partitions) == 0 {
 		return offsets, nil

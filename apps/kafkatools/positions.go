@@ -34,8 +34,9 @@ type positions struct {
 
 func newPositions(admin *cluster, p clientProperties, interval time.Duration) *positions {
 	return &positions{
-		admin:         admin,
-		reset:         map[string]int64{"earliest": earliest, "latest": latest}[strings.ToLower(p["auto.offset.reset"])],
+		admin: admin,
+		reset: map[string]int64{"earliest": earliest,
+			"latest": latest}[strings.ToLower(p["auto.offset.reset"])],
 		onlyCommitted: strings.EqualFold(p["isolation.level"], "read_committed"),
 		interval:      interval,
 		lastCommit:    time.Now(),
@@ -56,7 +57,8 @@ func (p *positions) options() []kgo.Opt {
 }
 
 // start gives each new partition without a commit an exact offset, and notes that as its position.
-func (p *positions) start(ctx context.Context, assigned map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+func (p *positions) start(ctx context.Context,
+	assigned map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 	var uncommitted []topicPartition
 	for topic, partitions := range assigned {
 		for partition, offset := range partitions {
@@ -126,7 +128,8 @@ func (p *positions) commit(client *kgo.Client) {
 	p.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), commitTimeout)
 	defer cancel()
-	client.CommitOffsetsSync(ctx, offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, r *kmsg.OffsetCommitResponse, err error) {
+	client.CommitOffsetsSync(ctx, offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest,
+		r *kmsg.OffsetCommitResponse, err error) {
 		if err == nil {
 			err = commitError(r)
 		}

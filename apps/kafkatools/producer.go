@@ -49,9 +49,11 @@ var producerTool = tool{
 
 // producerFlags maps the numeric options of the producer to the properties that they replace.
 var producerFlags = map[string]string{
-	"batch-size": "batch.size", "timeout": "linger.ms", "max-block-ms": "max.block.ms", "request-timeout-ms": "request.timeout.ms",
-	"message-send-max-retries": "retries", "retry-backoff-ms": "retry.backoff.ms", "metadata-expiry-ms": "metadata.max.age.ms",
-	"max-memory-bytes": "buffer.memory",
+	"batch-size": "batch.size", "timeout": "linger.ms", "max-block-ms": "max.block.ms",
+	"request-timeout-ms":       "request.timeout.ms",
+	"message-send-max-retries": "retries", "retry-backoff-ms": "retry.backoff.ms",
+	"metadata-expiry-ms": "metadata.max.age.ms",
+	"max-memory-bytes":   "buffer.memory",
 }
 
 // producer sends the records of kafka-console-producer.
@@ -67,7 +69,7 @@ type producer struct {
 	hasTopic                 bool
 
 	mu sync.Mutex
-	// failures are those that have not been reported yet.
+	// failures have not been reported yet.
 	failures []error
 }
 
@@ -114,7 +116,8 @@ func newProducer(v *invocation, p clientProperties) (*producer, error) {
 	p.setDefault("client.id", "console-producer")
 	p.setDefault("max.request.size", "1048576")
 	result := &producer{
-		cluster:         &cluster{ctx: v.ctx, timeout: p.duration(v.options, "max.block.ms", defaultTimeout), warnf: v.warnf},
+		cluster: &cluster{ctx: v.ctx, timeout: p.duration(v.options, "max.block.ms", defaultTimeout),
+			warnf: v.warnf},
 		isSync:          v.has("sync"),
 		deliveryTimeout: p.duration(v.options, "delivery.timeout.ms", 2*time.Minute),
 		batchBytes:      p.number(v.options, "batch.size", 16<<10),

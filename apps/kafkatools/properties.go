@@ -45,7 +45,7 @@ const (
 // clientProperties configure the client of a tool.
 type clientProperties map[string]string
 
-// readProperties returns those in the file that an option names, replaced by the pairs of another
+// readProperties reads the file that an option names, overridden by the pairs of another
 // option. The file can be a pipe. A failure is noted in o.err.
 func (o *options) readProperties(fileOption, pairOption string) map[string]string {
 	all := map[string]string{}

@@ -1,6 +1,6 @@
 // Package kafkatools has Kafka's common command-line tools for the development image, without Java.
 //
-// Scripts parse the output of these tools. So standard output and the exit code are those of
+// Scripts parse the output of these tools. So standard output and the exit code equal those of
 // Kafka 4.3, even where they surprise: several tools print errors on standard output, and some
 // exit with 0 after a failure. Flags that Kafka 4 has removed still work. Any other flag, property
 // or class is refused by name. tests/kafkatools compares the tools with Kafka's own.

@@ -59,7 +59,8 @@ func runTopics(v *invocation) error {
 	}
 	defer c.close()
 	run := map[string]func(*invocation, *cluster) error{
-		"list": listTopics, "describe": describeTopics, "create": createTopic, "alter": alterTopics, "delete": deleteTopics,
+		"list": listTopics, "describe": describeTopics, "create": createTopic, "alter": alterTopics,
+		"delete": deleteTopics,
 	}[action]
 	err = run(v, c)
 	if err != nil && v.ctx.Err() == nil {
@@ -123,9 +124,12 @@ func matchingTopics(v *invocation, c *cluster) (*kmsg.MetadataResponse, error) {
 		return nil, err
 	}
 	all.Topics = slices.DeleteFunc(all.Topics, func(t kmsg.MetadataResponseTopic) bool {
-		return t.IsInternal && v.has("exclude-internal") || !pattern.MatchString(*t.Topic)
+		return (t.IsInternal && v.has("exclude-internal")) || !pattern.MatchString(*t.Topic)
 	})
-	slices.SortFunc(all.Topics, func(a, b kmsg.MetadataResponseTopic) int { return strings.Compare(*a.Topic, *b.Topic) })
+	slices.SortFunc(all.Topics, func(a, b kmsg.MetadataResponseTopic) int {
+		return strings.Compare(*a.Topic,
+			*b.Topic)
+	})
 	return all, nil
 }
 
@@ -154,11 +158,13 @@ func listTopics(v *invocation, c *cluster) error {
 }
 
 func createTopic(v *invocation, c *cluster) error {
-	topic := kmsg.CreateTopicsRequestTopic{Topic: v.value("topic"), NumPartitions: int32(v.integer("partitions", 32, -1))}
+	topic := kmsg.CreateTopicsRequestTopic{Topic: v.value("topic"),
+		NumPartitions: int32(v.integer("partitions", 32, -1))}
 	factor := v.integer("replication-factor", 32, -1)
 	topic.ReplicationFactor = int16(factor)
 	for i, replicas := range replicaAssignment(v.options) {
-		topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: replicas})
+		topic.ReplicaAssignment = append(topic.ReplicaAssignment,
+			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: replicas})
 	}
 	topic.Configs = topicConfigs(v.options)
 	if v.err != nil {

@@ -42,7 +42,8 @@ func describeTopics(v *invocation, c *cluster) error {
 	}
 	hash := func(t kmsg.MetadataResponseTopic) uint32 { return stringHash(*t.Topic) }
 	for _, t := range hashOrder(hashOrder(found.Topics, len(names)*4/3+1, hash), len(names), hash) {
-		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return int(a.Partition - b.Partition) })
+		slices.SortFunc(t.Partitions,
+			func(a, b kmsg.MetadataResponseTopicPartition) int { return int(a.Partition - b.Partition) })
 		d.MetadataResponseTopic = t
 		d.configs = configs[*t.Topic]
 		d.print(v)
@@ -60,7 +61,7 @@ func topicsToDescribe(v *invocation, c *cluster) (*kmsg.MetadataResponse, error)
 		return nil, cmp.Or(v.err, err)
 	}
 	all.Topics = slices.DeleteFunc(all.Topics, func(t kmsg.MetadataResponseTopic) bool {
-		return formatUUID(t.TopicID) != id || t.IsInternal && v.has("exclude-internal")
+		return formatUUID(t.TopicID) != id || (t.IsInternal && v.has("exclude-internal"))
 	})
 	if len(all.Topics) == 0 && !v.has("if-exists") {
 		return nil, fmt.Errorf("TopicId '%s' does not exist as expected", id)
@@ -113,7 +114,8 @@ func (c *cluster) eligibleLeaders(topics []string) (map[topicPartition]string, e
 		if r.NextCursor == nil {
 			return columns, nil
 		}
-		request.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: r.NextCursor.Topic, Partition: r.NextCursor.Partition}
+		request.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: r.NextCursor.Topic,
+			Partition: r.NextCursor.Partition}
 	}
 }
 
@@ -129,7 +131,8 @@ func (d *topicDescription) print(v *invocation) {
 		return
 	}
 	for _, p := range d.Partitions {
-		if len(filters) == 0 || slices.ContainsFunc(filters, func(filter string) bool { return d.matches(&p, filter) }) {
+		if len(filters) == 0 || slices.ContainsFunc(filters,
+			func(filter string) bool { return d.matches(&p, filter) }) {
 			v.printf("%s\n", d.partitionLine(&p))
 		}
 	}
@@ -187,7 +190,8 @@ func (d *topicDescription) partitionLine(p *kmsg.MetadataResponseTopicPartition)
 		*d.Topic, p.Partition, leader, joinNumbers(p.Replicas), joinNumbers(p.ISR))
 	key := topicPartition{*d.Topic, p.Partition}
 	if move, ok := d.moves[key]; ok {
-		line += "\tAdding Replicas: " + joinNumbers(move.AddingReplicas) + "\tRemoving Replicas: " + joinNumbers(move.RemovingReplicas)
+		line += "\tAdding Replicas: " + joinNumbers(move.AddingReplicas) + "\tRemoving Replicas: " +
+			joinNumbers(move.RemovingReplicas)
 	}
 	return line + cmp.Or(d.eligible[key], "\tElr: N/A\tLastKnownElr: N/A")
 }

@@ -36,7 +36,8 @@ func runOurs(t *testing.T, tool, in string, args ...string) (r result, problems 
 
 // startBroker returns a broker with some records, and a live group of each protocol.
 func startBroker(t *testing.T) *broker.Broker {
-	b := broker.New(t, t.TempDir(), "--http", "", "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=2",
+	b := broker.New(t, t.TempDir(), "--http", "", "--set", "group.initial.rebalance.delay.ms=0", "--set",
+		"offsets.topic.num.partitions=2",
 		"--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:ANONYMOUS")
 	b.Start()
 	for topic, partitions := range map[string]int32{"log": 1, "numbers": 1, "lines": 1, "keyed": 3} {
@@ -53,11 +54,14 @@ func startBroker(t *testing.T) *broker.Broker {
 		if i%3 == 1 {
 			text.Value = nil
 		}
-		number := &kgo.Record{Topic: "numbers", Timestamp: at, Value: binary.BigEndian.AppendUint64(nil, 0x4041_4243_4445_4647+uint64(i)<<57)}
+		number := &kgo.Record{Topic: "numbers", Timestamp: at,
+			Value: binary.BigEndian.AppendUint64(nil, 0x4041_4243_4445_4647+uint64(i)<<57)}
 		must(t, client.ProduceSync(t.Context(), text, number).FirstErr())
 	}
-	for group, options := range map[string][]kgo.Opt{"classic": nil, "modern": {kgo.ServerSideBalancer(), kgo.Balancers(kgo.RangeBalancer())}} {
-		member := b.NewClient(t, append(options, kgo.ConsumerGroup(group), kgo.ConsumeTopics("log", "numbers"), kgo.DisableAutoCommit())...)
+	for group, options := range map[string][]kgo.Opt{"classic": nil,
+		"modern": {kgo.ServerSideBalancer(), kgo.Balancers(kgo.RangeBalancer())}} {
+		member := b.NewClient(t, append(options, kgo.ConsumerGroup(group), kgo.ConsumeTopics("log", "numbers"),
+			kgo.DisableAutoCommit())...)
 		for received := 0; received < 80; {
 			fetches := member.PollFetches(t.Context())
 			must(t, fetches.Err())
@@ -172,7 +176,8 @@ func state(t *testing.T, b *broker.Broker) (lines []string) {
 		lines = append(lines, strings.Split(varying.ReplaceAllString(r.out, ""), "\n")...)
 	}
 	for _, r := range append(b.ReadAll(t, "lines", 1), b.ReadAll(t, "keyed", 3)...) {
-		lines = append(lines, fmt.Sprintf("%s/%d@%d %#v %#v %#v", r.Topic, r.Partition, r.Offset, r.Key, r.Value, r.Headers))
+		lines = append(lines, fmt.Sprintf("%s/%d@%d %#v %#v %#v", r.Topic, r.Partition, r.Offset, r.Key, r.Value,
+			r.Headers))
 	}
 	return lines
 }

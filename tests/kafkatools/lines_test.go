@@ -37,7 +37,8 @@ func (g generator) some(options ...string) []string {
 func (g generator) line() line {
 	makers := []func() line{
 		g.changeTopics, g.changeTopics, g.readTopics, g.readTopics, g.produce, g.produce, g.consume, g.consume,
-		g.readGroups, g.readGroups, g.changeGroups, g.changeGroups, g.changeConfigs, g.changeConfigs, g.readConfigs, g.acls, g.others,
+		g.readGroups, g.readGroups, g.changeGroups, g.changeGroups, g.changeConfigs, g.changeConfigs, g.readConfigs,
+		g.acls, g.others,
 	}
 	l := makers[g.IntN(len(makers))]()
 	l.options = slices.DeleteFunc(l.options, func(o string) bool { return o == "" })
@@ -69,7 +70,8 @@ func (g generator) changeTopics() line {
 	case 1:
 		l.options = append(g.some("if-exists"), "alter", "topic "+g.one(patterns), "partitions "+g.one("1|2|4|5|x"))
 	default:
-		l.options = append(g.some("if-not-exists", "partitions "+g.one("1|3|3|12|0"), "replication-factor "+g.one("1|1|1|3|0"),
+		l.options = append(g.some("if-not-exists", "partitions "+g.one("1|3|3|12|0"),
+			"replication-factor "+g.one("1|1|1|3|0"),
 			"config "+g.one("retention.ms=86400000|cleanup.policy=compact,delete|segment.bytes = 10485760|retention.ms"),
 			"config "+g.one("min.insync.replicas=1|max.message.bytes=2000|compression.type=lz4"), g.one("|||replica-assignment 1,1")),
 			"create", "topic "+g.one(newTopics+"|bad/name"))
@@ -91,7 +93,8 @@ func (g generator) readTopics() line {
 func (g generator) produce() line {
 	l := line{tool: "kafka-console-producer", changes: true}
 	property := g.one("property |reader-property ")
-	l.options = g.some(property+"key.separator=:", property+"parse.headers=true", property+"null.marker=NULL", property+"ignore.error=true",
+	l.options = g.some(property+"key.separator=:", property+"parse.headers=true", property+"null.marker=NULL",
+		property+"ignore.error=true",
 		"sync", g.one("compression-codec|compression-codec zstd|request-required-acks 1|batch-size 10|timeout 5"),
 		g.one("producer-property acks=all|command-property linger.ms=1|producer.config FILE|command-config FILE"))
 	if g.IntN(2) == 0 {
@@ -120,7 +123,8 @@ func (g generator) consume() line {
 		l.options = append(l.options, "topic log", "partition 0", g.one("offset 2|offset earliest|from-beginning|offset -1"))
 	case 1:
 		l.options = append(l.options, "topic numbers", "partition 0", "from-beginning", g.one("|skip-message-on-error"),
-			g.one("value-deserializer |"+property+"value.deserializer=")+serialization+g.one("Long|Double|Integer|String|UUID")+"Deserializer")
+			g.one("value-deserializer |"+property+"value.deserializer=")+
+				serialization+g.one("Long|Double|Integer|String|UUID")+"Deserializer")
 	case 2:
 		l.options = append(l.options, g.one("topic log|include lo."), "from-beginning")
 	default:
@@ -135,7 +139,8 @@ func (g generator) readGroups() line {
 	if g.IntN(4) == 0 {
 		l.options = append(g.some(g.one("state|state stable,Empty|state wrong"), g.one("type|type consumer")), "list")
 	} else {
-		l.options = append(g.some("verbose"), "describe", g.one("all-groups|group "+g.one(groups)+"|group "+g.one(groups)), g.one("||offsets|members|state"))
+		l.options = append(g.some("verbose"), "describe",
+			g.one("all-groups|group "+g.one(groups)+"|group "+g.one(groups)), g.one("||offsets|members|state"))
 	}
 	return l
 }
@@ -151,7 +156,8 @@ func (g generator) changeGroups() line {
 	default:
 		// The records of log have fixed timestamps, and those of keyed do not.
 		target := g.one("to-earliest|to-latest|to-current|to-offset 3|to-offset 999|shift-by -2|by-duration P9000D|to-datetime 2020-01-01T00:00:02.000")
-		l.options = append(l.options, "reset-offsets", g.one(topic+"|"+topic+"|all-topics"), target, g.one("execute|execute|dry-run|"), g.one("|||export"))
+		l.options = append(l.options, "reset-offsets", g.one(topic+"|"+topic+"|all-topics"), target,
+			g.one("execute|execute|dry-run|"), g.one("|||export"))
 	}
 	return l
 }
@@ -192,7 +198,8 @@ func (g generator) readConfigs() line {
 }
 
 func (g generator) acls() line {
-	l := line{tool: "kafka-acls", unordered: true, options: g.some("topic private", "group team", "resource-pattern-type prefixed")}
+	l := line{tool: "kafka-acls", unordered: true,
+		options: g.some("topic private", "group team", "resource-pattern-type prefixed")}
 	if g.IntN(3) == 0 {
 		l.options = append(l.options, "list", g.one("|principal User:anna"))
 		return l
