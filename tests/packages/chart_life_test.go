@@ -5,7 +5,9 @@ package packages
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -125,5 +127,12 @@ func TestChartGrowsFromOneNode(t *testing.T) {
 		contains(t, nodes, fmt.Sprint("troupe-", i, ".troupe-nodes"))
 	}
 	l.progress("1 to 3 nodes")
+	for _, name := range []string{"troupe-0", "troupe-connect", "troupe-console", "troupe-operator"} {
+		p := k.awaitPod(name, isReady)
+		withTemporaryFile := p.inContainer(p.Spec.Containers[0], "produce", "sorted", "--json", "--order-by-time", "-b",
+			"troupe:9092")
+		withTemporaryFile.Stdin = strings.NewReader(fmt.Sprintf(`{"value":"a","timestamp":%d}`, time.Now().UnixMilli()))
+		output(t, withTemporaryFile)
+	}
 	l.verify()
 }

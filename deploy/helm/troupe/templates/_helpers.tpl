@@ -178,6 +178,12 @@ securityContext:
 {{- end }}
 {{- end }}
 
+{{/* (MOUNTS of the values): a temporary directory for commands such as table diff, unless the values have one. */}}
+{{- define "troupe.tmpMount" -}}
+{{- $paths := list }}{{ range . }}{{ $paths = append $paths (clean .mountPath) }}{{ end -}}
+{{ if not (has "/tmp" $paths) }}- {name: troupe-tmp, mountPath: /tmp}{{ end }}
+{{- end }}
+
 {{- define "troupe.clientMounts" -}}
 - {name: work, mountPath: /var/lib/troupe}
 {{- if .Values.tls.enabled }}
@@ -187,6 +193,7 @@ securityContext:
 
 {{- define "troupe.clientVolumes" -}}
 - {name: work, emptyDir: {}}
+- {name: troupe-tmp, emptyDir: {}}
 {{- if .Values.tls.enabled }}
 - name: ca
   secret: {secretName: {{ include "troupe.tlsSecret" . | quote }}, items: [{key: ca.crt, path: ca.crt}]}

@@ -14,6 +14,7 @@
     {{- if $backup.existingClaim }}
     - {name: backups, mountPath: /backups}
     {{- end }}
+    {{- include "troupe.tmpMount" $backup.volumeMounts | nindent 4 }}
     {{- include "troupe.items" $backup.volumeMounts | nindent 4 }}
   args:
     - backup

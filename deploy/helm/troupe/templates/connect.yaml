@@ -71,6 +71,7 @@ spec:
             {{- range $i, $secret := $connect.secrets }}
             - {name: secret-{{ $i }}, mountPath: "/etc/troupe/secrets/{{ $secret }}", readOnly: true}
             {{- end }}
+            {{- include "troupe.tmpMount" $connect.volumeMounts | nindent 12 }}
             {{- include "troupe.items" $connect.volumeMounts | nindent 12 }}
       volumes:
         {{- include "troupe.clientVolumes" . | nindent 8 }}

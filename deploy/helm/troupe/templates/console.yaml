@@ -73,6 +73,7 @@ spec:
             - {name: config, mountPath: /etc/troupe/console, readOnly: true}
             {{- include "troupe.clientMounts" . | nindent 12 }}
             {{- include "troupe.certificateMount" $console.clientCertificate | nindent 12 }}
+            {{- include "troupe.tmpMount" $console.volumeMounts | nindent 12 }}
             {{- include "troupe.items" $console.volumeMounts | nindent 12 }}
       volumes:
         - {name: config, configMap: {name: {{ include "troupe.name" . }}-console}}

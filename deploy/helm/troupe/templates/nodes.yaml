@@ -133,10 +133,12 @@ spec:
             {{- if and $external.enabled $external.tlsSecret }}
             - {name: external-tls, mountPath: /etc/troupe/external-tls, readOnly: true}
             {{- end }}
+            {{- include "troupe.tmpMount" .Values.volumeMounts | nindent 12 }}
             {{- include "troupe.items" .Values.volumeMounts | nindent 12 }}
       volumes:
         - {name: common, configMap: {name: {{ $name }}}}
         - {name: config, emptyDir: {}}
+        - {name: troupe-tmp, emptyDir: {}}
         - name: token
           projected:
             sources:

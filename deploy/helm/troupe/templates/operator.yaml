@@ -68,6 +68,7 @@ spec:
           readinessProbe: {httpGet: {path: /readyz, port: probes}, timeoutSeconds: 5, periodSeconds: 3}
           volumeMounts:
             {{- include "troupe.clientMounts" . | nindent 12 }}
+            {{- include "troupe.tmpMount" list | nindent 12 }}
             {{- include "troupe.certificateMount" $certificate | nindent 12 }}
             {{- if $logins.hasLogins }}
             - {name: users, mountPath: /etc/troupe/users, readOnly: true}

@@ -51,6 +51,7 @@ spec:
           readinessProbe: {httpGet: {path: /readyz, port: rest, scheme: {{ upper $scheme }}}, timeoutSeconds: 6}
           volumeMounts:
             {{- include "troupe.clientMounts" . | nindent 12 }}
+            {{- include "troupe.tmpMount" list | nindent 12 }}
             {{- if .Values.tls.enabled }}
             - {name: tls, mountPath: /etc/troupe/tls, readOnly: true}
             {{- end }}
