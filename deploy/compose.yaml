@@ -12,14 +12,14 @@ x-container: &container
   restart: unless-stopped
   stop_grace_period: 1m
   read_only: true
+  tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   # It fits both nodes and workers. The image has the same check, but Podman's default format drops it.
   healthcheck:
-    test: [CMD, /usr/bin/troupe, ready, --container]
-    interval: 10s
-    timeout: 10s
-    start_period: 5m
+    test: [CMD, /usr/bin/troupe, ready, --container, --start-wait=100s]
+    interval: 2s
+    timeout: 110s
 
 x-settings: &settings
   TROUPE_LISTENERS: CONTAINERS://:19092,HOST://:9092

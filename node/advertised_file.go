@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,26 +10,41 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/message/setting"
 )
 
-const advertisedFilePoll = 20 * time.Millisecond
+const (
+	advertisedFilePoll = 20 * time.Millisecond
+	// rewriteTimeout is how long a start waits for a new file if an earlier start has read this one.
+	rewriteTimeout = 10 * time.Second
+)
 
 // AwaitAdvertised waits until a file has a complete line, and returns it as the value of
 // advertised.listeners. A container engine chooses a mapped port only when the container starts.
 //
 // The line end proves that the writer has finished. Test harnesses wait for the notice.
-func AwaitAdvertised(ctx context.Context, file string, notice io.Writer) (string, error) {
+//
+// A restarted container has a new port and still the old file. Each start touches the data
+// directory after it has read the file, so a file that is older than the directory has been used.
+func (s Sources) AwaitAdvertised(ctx context.Context, file string, notice io.Writer) (string, error) {
+	given, err := s.Given()
+	if err != nil {
+		return "", err
+	}
+	data := cmp.Or(given["log.dirs"], given["log.dir"], setting.Layers{}.Text("log.dirs"))
 	fmt.Fprintf(notice, "waiting for advertised.listeners: write them to %s, followed by a newline\n", file)
-	for {
-		content, err := os.ReadFile(file)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return "", fmt.Errorf("advertised.listeners cannot be read: %w", err)
+	for began := time.Now(); ; {
+		isOld := changedAt(file).Before(changedAt(data))
+		line, err := readAdvertised(file)
+		if err != nil {
+			return "", err
 		}
-		if text := string(content); strings.Contains(text, "\n") {
-			line := strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
-			if !strings.Contains(line, "://") || strings.ContainsAny(line, "\n=") {
-				return "", fmt.Errorf("%s must have one line, such as PLAINTEXT://localhost:32768", file)
+		if line != "" && (!isOld || time.Since(began) >= rewriteTimeout) {
+			if isOld {
+				fmt.Fprintf(notice, "%s has not changed since the last start: using its old address\n", file)
 			}
+			_ = os.Chtimes(data, time.Time{}, time.Now()) // a missing one is created later
 			return line, nil
 		}
 		select {
@@ -37,4 +53,21 @@ func AwaitAdvertised(ctx context.Context, file string, notice io.Writer) (string
 		case <-time.After(advertisedFilePoll):
 		}
 	}
+}
+
+// readAdvertised returns the file's line; empty while it is missing or incomplete.
+func readAdvertised(file string) (string, error) {
+	content, err := os.ReadFile(file)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", fmt.Errorf("advertised.listeners cannot be read: %w", err)
+	}
+	text := string(content)
+	if !strings.Contains(text, "\n") {
+		return "", nil
+	}
+	line := strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
+	if !strings.Contains(line, "://") || strings.ContainsAny(line, "\n=") {
+		return "", fmt.Errorf("%s must have one line, such as PLAINTEXT://localhost:32768", file)
+	}
+	return line, nil
 }

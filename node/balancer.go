@@ -3,12 +3,9 @@ package node
 import (
 	"context"
 	"errors"
-	"log/slog"
-	"net"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/transport/kafka"
 )
 
 // ErrBalanceOff is the cause with which the context of Config.Balancer ends if auto.balance.enable
@@ -17,20 +14,6 @@ var ErrBalanceOff = errors.New("auto.balance.enable is off")
 
 // balancerPrincipal is the balancer's name in the audit log.
 const balancerPrincipal = "Troupe:balancer"
-
-// BalancerPort is what a node offers to the balancer: connections with all rights to each node.
-type BalancerPort struct {
-	Log  *slog.Logger
-	node *Node
-}
-
-// Seed returns the address with which a client of DialKafka begins.
-func (p BalancerPort) Seed() string { return kafka.DirectAddress(p.node.config.ID) }
-
-// DialKafka returns a connection to the node that an address names: Seed, or one from a response.
-func (p BalancerPort) DialKafka(ctx context.Context, _, address string) (net.Conn, error) {
-	return p.node.dialAsNode(ctx, balancerPrincipal, address)
-}
 
 // superviseBalancer runs the balancer while it is switched on and this node leads the metadata
 // quorum, until the node closes.
@@ -87,7 +70,7 @@ func (n *Node) startBalancer() (stop func(cause error)) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		n.config.Balancer(ctx, BalancerPort{n.log, n})
+		n.config.Balancer(ctx, n.AdminPort(balancerPrincipal))
 	}()
 	return func(cause error) {
 		cancel(cause)

@@ -72,7 +72,7 @@ func readBitnami(env []string) (b bitnami, err error) {
 }
 
 // defaults returns what the image assumes where the other settings are silent.
-func (b bitnami) defaults(others []assignment) (all []assignment, notes []string) {
+func (b bitnami) defaults(others []assignment, createsUsers bool) (all []assignment, notes []string) {
 	given := givenBy(others)
 	protocols, _ := parseProtocolMap(given["listener.security.protocol.map"]) // both are checked later
 	listeners, _ := parseListeners("listeners", setting.Elements(given["listeners"]))
@@ -98,7 +98,8 @@ func (b bitnami) defaults(others []assignment) (all []assignment, notes []string
 			all = append(all, assignment{name: name, value: b.loginModule(mechanism), source: source})
 		}
 	}
-	if len(b.users) > 1 && strings.Contains(cmp.Or(given["sasl.enabled.mechanisms"], allMechanisms), "SCRAM") {
+	if len(b.users) > 1 && !createsUsers && strings.Contains(cmp.Or(given["sasl.enabled.mechanisms"], allMechanisms),
+		"SCRAM") {
 		notes = append(notes, "only the first of KAFKA_CLIENT_USERS can log in with SCRAM: add the others with 'troupe user add'")
 	}
 	return all, notes

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -17,6 +18,9 @@ const (
 	// majorityGrace is how long a node may lack a controller before the log reports it. Nodes that
 	// start together need some of it to connect.
 	majorityGrace = 3 * time.Second
+	// nameGrace is how long other nodes may take to learn the new address of a restarted node that
+	// they know by its name. Kubernetes' DNS caches an address for 30 seconds.
+	nameGrace = 45 * time.Second
 )
 
 // watchedMesh is a mesh with a goroutine that follows the cluster for the operator. It stores the
@@ -38,6 +42,9 @@ type watchedMesh struct {
 	nextSave time.Time
 	// nextMajorityCheck is pushed ahead while there is a controller.
 	nextMajorityCheck time.Time
+	// awaitsNameUntil is when a start stops blaming DNS for a missing majority. It is zero for a node
+	// without a name, and once there has been a controller.
+	awaitsNameUntil time.Time
 	// level is the feature level that was logged last; 0 before the first image.
 	level message.Level
 	// examined are the nodes that were logged as predecessors, or are known to be none.
@@ -47,6 +54,9 @@ type watchedMesh struct {
 func watchMesh(n *Node, address string, saved peerAddresses) *watchedMesh {
 	w := &watchedMesh{Mesh: n.mesh, node: n, address: address, saved: saved,
 		nextMajorityCheck: time.Now().Add(majorityGrace)}
+	if host, _, _ := splitHostPort(address); net.ParseIP(host) == nil && !isLoopback(host) {
+		w.awaitsNameUntil = time.Now().Add(nameGrace)
+	}
 	w.links = &linkWatch{node: n, oneMachine: onlyLocal(address), remembered: maps.Clone(saved)}
 	w.running.Go(w.run)
 	w.running.Go(w.links.run)
@@ -107,15 +117,22 @@ func (w *watchedMesh) saveAddresses(img *image.Image, now time.Time) {
 func (w *watchedMesh) logMissingMajority(img *image.Image, now time.Time) {
 	if img != nil && img.Leader != message.NoNode {
 		w.nextMajorityCheck = now.Add(majorityGrace)
+		w.awaitsNameUntil = time.Time{}
 	}
 	if now.Before(w.nextMajorityCheck) {
 		return
 	}
 	w.nextMajorityCheck = now.Add(majorityGrace)
-	if missing := w.node.missingMajority(); missing != "" {
+	switch missing := w.node.missingMajority(); {
+	case missing == "":
+		return
+	case now.Before(w.awaitsNameUntil):
+		w.node.log.Info("waiting for the other nodes: if this node's address has changed, DNS may give them the old one for 30 s",
+			"name", w.address, "err", missing)
+	default:
 		w.node.log.Warn("no majority of the metadata quorum: start the missing nodes; if they are lost, see docs/operate/restore.md", "err", missing)
-		w.nextMajorityCheck = now.Add(waitLogInterval)
 	}
+	w.nextMajorityCheck = now.Add(waitLogInterval)
 }
 
 func (w *watchedMesh) logLevel(img *image.Image) {

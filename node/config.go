@@ -22,6 +22,8 @@ type Config struct {
 	Values setting.Values
 	// ID is the node id; -1 if the cluster that the node joins assigns one.
 	ID message.NodeID
+	// NewClusterID is the id of a cluster that this node founds; empty for a random one.
+	NewClusterID string
 	// Rack is empty if there is none.
 	Rack string
 	// Data is the path of the data directory.
@@ -36,7 +38,7 @@ type Config struct {
 	Console func(*ConsolePort) Console
 	// Balancer balances the cluster until its context ends; nil: there is none. The node calls it when
 	// auto.balance.enable is true and it leads the metadata quorum.
-	Balancer func(context.Context, BalancerPort)
+	Balancer func(context.Context, AdminPort)
 	// Mirrors returns the part of the node that runs mirrors; nil: it refuses them. The node calls it
 	// early in its start.
 	Mirrors func(MirrorPort) Mirrors

@@ -89,7 +89,7 @@ func directoryError(path string, err error) error {
 	case errors.Is(err, vfs.ErrDiskFull), errors.Is(err, syscall.ENOSPC):
 		err = errors.New("its disk is full: make room there, or use another --data")
 	case errors.Is(err, fs.ErrPermission):
-		err = errors.New("this user may not write there: give the directory to the user, or use another --data")
+		err = fmt.Errorf("this user may not write there%s: give the directory to the user, or use another --data", describeOwner(path))
 	case errors.Is(err, syscall.ENOTDIR):
 		err = errors.New("it is, or lies in, a file that is no directory: use another --data")
 	}

@@ -61,7 +61,19 @@ func readEnv(env []string) (all []assignment, notes []string) {
 			notes = append(notes, unknownVariable(variable, prefix))
 		}
 	}
-	return withListeners(all), notes
+	return withListeners(all), append(notes, noteClusterID(env)...)
+}
+
+// ClusterIDVariables are the variables in which Kafka's images take the id of a new cluster.
+var ClusterIDVariables = []string{"CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"}
+
+func noteClusterID(env []string) (notes []string) {
+	for _, e := range env {
+		if variable, value, _ := strings.Cut(e, "="); value != "" && slices.Contains(ClusterIDVariables, variable) {
+			notes = append(notes, fmt.Sprintf("the environment's %s: it is ignored, and a new cluster chooses its own ID", variable))
+		}
+	}
+	return notes
 }
 
 // secretsDirectory is where Kafka's container images expect files with certificates and passwords.

@@ -21,6 +21,8 @@ import (
 
 // Sources are the sources of a configuration, the weakest first.
 type Sources struct {
+	// Defaults replace those of the setting table.
+	Defaults map[string]string
 	// File is YAML (.yaml, .yml) or Kafka's properties (any other extension); empty for none.
 	File string
 	// Env is like os.Environ: "TROUPE_LOG_RETENTION_MS=1000" and others.
@@ -29,6 +31,8 @@ type Sources struct {
 	Set []string
 	// Own are the settings from flags with names of their own.
 	Own map[string]string
+	// CreatesUsers is set if the caller creates the SCRAM users of KAFKA_CLIENT_USERS.
+	CreatesUsers bool
 }
 
 // assignment is a setting from one of the sources.
@@ -82,7 +86,7 @@ func (s Sources) read() (all []assignment, notes []string, err error) {
 		return nil, nil, err
 	}
 	fromEnv, notes := readEnv(s.Env)
-	all = slices.Concat(all, image.settings, fromEnv)
+	all = slices.Concat(assignmentsOf(s.Defaults), all, image.settings, fromEnv)
 	for _, pair := range s.Set {
 		name, value, ok := strings.Cut(pair, "=")
 		name = strings.TrimSpace(name)
@@ -92,12 +96,23 @@ func (s Sources) read() (all []assignment, notes []string, err error) {
 		}
 		all = append(all, assignment{name: name, value: value})
 	}
-	for name, value := range s.Own {
+	all = append(all, assignmentsOf(s.Own)...)
+	respellListeners(all)
+	defaults, more := image.defaults(all, s.CreatesUsers)
+	return append(defaults, all...), append(notes, more...), nil
+}
+
+func assignmentsOf(settings map[string]string) (all []assignment) {
+	for name, value := range settings {
 		all = append(all, assignment{name: name, value: value})
 	}
-	respellListeners(all)
-	defaults, more := image.defaults(all)
-	return append(defaults, all...), append(notes, more...), nil
+	return all
+}
+
+// Given returns the value that the strongest source has for each name. It is not checked.
+func (s Sources) Given() (map[string]string, error) {
+	all, _, err := s.read()
+	return givenBy(all), err
 }
 
 // givenBy returns the last value of each setting.

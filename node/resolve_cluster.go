@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
@@ -133,7 +134,8 @@ func (n *Node) bootstrapCluster(s *clusterInfo, files vfs.FS, secret string) err
 	if s.Promised {
 		self.Proposal = &proposal{s.Cluster, s.Founders, s.Directories}
 	}
-	g := &bootstrapListener{singleFounder: single, log: n.log, listener: listener, tls: m.TLS, secret: secret, bootstrap: newBootstrap(self, newClusterID()), addresses: without(s.join, address)}
+	g := &bootstrapListener{singleFounder: single, log: n.log, listener: listener, tls: m.TLS, secret: secret,
+		bootstrap: newBootstrap(self, n.config.draftClusterID()), addresses: without(s.join, address)}
 	g.saveProposal = func(p *proposal) error {
 		s.setProposal(p)
 		return s.write(files)
@@ -197,6 +199,9 @@ func without(addresses []string, one string) []string {
 // newClusterID returns a random id like Kafka's: 16 bytes as 22 characters.
 func newClusterID() string { return idText(newDirectoryID()) }
 
+// draftClusterID returns the id that the node proposes for a new cluster.
+func (c *Config) draftClusterID() string { return cmp.Or(c.NewClusterID, newClusterID()) }
+
 func newDirectoryID() (id message.TopicID) {
 	_, _ = rand.Read(id[:]) // it never fails (crypto/rand)
 	return id
@@ -226,7 +231,8 @@ func (n *Node) clusterSecret(files vfs.FS) (string, error) {
 	}
 	secret := strings.TrimSpace(string(content))
 	if secret == "" && !m.Loopback() {
-		return "", fmt.Errorf("cluster.listen=%s can be reached from other machines: give all nodes the same cluster.secret, or a file %s in their data directories", m.Listen, secretFile)
+		return "", fmt.Errorf("cluster.listen=%s can be reached from other machines: give all nodes the same cluster.secret (%s), or a file %s in their data directories",
+			m.Listen, Variable("cluster.secret"), secretFile)
 	}
 	return secret, nil
 }

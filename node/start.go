@@ -299,7 +299,7 @@ func (n *Node) openDataDirectory() (vfs.FS, Format, error) {
 	founders := n.machine.founders()
 	id := n.machine.directoryID(n.config.ID)
 	if founders == nil && n.config.Cluster.Listen == "" { // the node is alone
-		founders = &proposal{newClusterID(), []message.NodeID{n.config.ID}, []message.TopicID{id}}
+		founders = &proposal{n.config.draftClusterID(), []message.NodeID{n.config.ID}, []message.TopicID{id}}
 	}
 	f, err := claim(files, n.config.ID, founders, id)
 	if err != nil {

@@ -121,6 +121,7 @@ With --topic the backup is partial. It contains these topics with their groups' 
 				return err
 			}
 			o.Patience = f.patience
+			b.patience = f.patience
 			if o.Parallel < 1 || o.Parallel > 256 || o.Patience <= 0 {
 				return usagef("--parallel must be 1 to 256, and --timeout above 0")
 			}

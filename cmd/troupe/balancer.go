@@ -14,7 +14,7 @@ import (
 )
 
 // runBalancer is the automatic mode of a node: see node.Config.Balancer.
-func runBalancer(ctx context.Context, port node.BalancerPort) {
+func runBalancer(ctx context.Context, port node.AdminPort) {
 	kafka, err := kgo.NewClient(kgo.ClientID("troupe-balancer"), kgo.DisableClientMetrics(), kgo.MetadataMinAge(metadataAgeMin),
 		kgo.RetryTimeout(5*time.Second), kgo.SeedBrokers(port.Seed()), kgo.Dialer(port.DialKafka))
 	if err != nil {

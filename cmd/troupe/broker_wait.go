@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 const (
@@ -30,6 +31,8 @@ type brokerWait struct {
 	out      io.Writer
 	limit    time.Duration // 0: no limit
 	consumer bool          // the client is a consumer: it waits only while brokers do not answer
+	// advertised explains a wait for an advertised address; nil: none does.
+	advertised *fault.Advertised
 
 	mu     sync.Mutex
 	target string // the addresses of the brokers
@@ -84,6 +87,9 @@ func (w *brokerWait) check(now time.Time) error {
 		return nil
 	}
 	cause := cmp.Or(w.cause, "no answer")
+	if w.advertised != nil {
+		cause = w.advertised.Explain(errors.New(cause)).Error()
+	}
 	waited := now.Sub(w.since)
 	if w.limit > 0 && waited >= w.limit {
 		return fmt.Errorf("gave up after %v of waiting for %s: %s", w.limit, w.target, cause)

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -14,7 +15,9 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/admin"
@@ -29,6 +32,10 @@ type clusterAddress struct {
 	bootstrap string // empty: the environment decides
 	login     loginFlags
 	wait      *brokerWait // nil: a command fails at once if no broker answers
+	// patience is how long a command without wait tries again if its first connection is refused.
+	patience   time.Duration
+	advertised fault.Advertised
+	problems   func() io.Writer
 
 	// settings returns what the flags stand for. A password is asked for only once.
 	settings func() (clientSettings, error)
@@ -37,6 +44,7 @@ type clusterAddress struct {
 }
 
 func (b *clusterAddress) flag(c *cobra.Command) {
+	b.problems = c.ErrOrStderr
 	b.settings = sync.OnceValues(func() (clientSettings, error) { return b.login.settings(c, b.bootstrap) })
 	b.configured = sync.OnceValues(func() ([]kgo.Opt, error) {
 		s, err := b.settings()
@@ -66,7 +74,7 @@ func (f *clientFlags) attach(c *cobra.Command) *cobra.Command {
 
 // waitForBrokers makes the command wait for brokers, and adds the flag for the longest wait.
 func (b *clusterAddress) waitForBrokers(c *cobra.Command, fetches bool) {
-	b.wait = &brokerWait{consumer: fetches}
+	b.wait = &brokerWait{consumer: fetches, advertised: &b.advertised}
 	c.Flags().Var(when.Flag(&b.wait.limit, deliveryTimeout), "timeout",
 		"give up when no broker has answered for this long; 0 waits forever")
 }
@@ -87,6 +95,7 @@ func (b *clusterAddress) newClient(options ...kgo.Opt) (*kgo.Client, error) {
 		// With the default age a command would show a cluster as it was five seconds ago.
 		kgo.MetadataMinAge(metadataAgeMin),
 		bounded.BatchLimit(),
+		kgo.WithHooks(&b.advertised),
 	}, ssl.KafkaOptions(configured, options))...)
 	if err != nil {
 		return nil, usageError{err}
@@ -123,9 +132,14 @@ func seedsOf(client *kgo.Client) string {
 // brokers.
 func (b *clusterAddress) ping(ctx context.Context, client *kgo.Client) error {
 	if b.wait == nil {
-		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-		defer cancel()
-		return sdk.Ping(ctx, client)
+		notify := func(cause error) {
+			printEscaped(b.problems(), "waiting up to %s for the cluster: %v\n", text.Duration(b.patience), cause)
+		}
+		return fault.Redial(ctx, b.patience, notify, func() error {
+			ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+			defer cancel()
+			return sdk.Ping(ctx, client)
+		})
 	}
 	b.wait.begin()
 	for {
@@ -154,7 +168,7 @@ func (b *clusterAddress) withClient(ctx context.Context, do func(*kgo.Client) er
 		return err
 	}
 	defer client.Close()
-	return explainOldNode(ctx, client, do(client))
+	return b.advertised.Explain(explainOldNode(ctx, client, do(client)))
 }
 
 // connectSDK returns a client of the SDK for brokers that have answered.

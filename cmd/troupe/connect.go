@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/cli"
 	"github.com/troupe-broker/troupe/apps/connect/rest/client"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/node"
@@ -101,7 +102,13 @@ func connectBrokers(c *cobra.Command, patience time.Duration) cli.Dial {
 		if err != nil {
 			return nil, err
 		}
-		return sdk.Connect(ctx, seeds, append([]kgo.Opt{kgo.ClientID("troupe-connect")}, ssl.KafkaOptions(configured, nil)...)...)
+		var client *sdk.Client
+		err = fault.Redial(ctx, fault.StartPatience, nil, func() (err error) {
+			client, err = sdk.Connect(ctx, seeds,
+				append([]kgo.Opt{kgo.ClientID("troupe-connect")}, ssl.KafkaOptions(configured, nil)...)...)
+			return err
+		})
+		return client, err
 	}
 }
 

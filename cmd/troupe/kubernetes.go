@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/apps/health"
 	"github.com/troupe-broker/troupe/apps/kubernetes"
 	"github.com/troupe-broker/troupe/apps/kubernetes/api"
 	"github.com/troupe-broker/troupe/internal/memory"
@@ -59,7 +60,8 @@ and remove them afterwards. The StatefulSet must have the update strategy OnDele
 			if err != nil {
 				return err
 			}
-			probes := &http.Server{Handler: operator, ReadTimeout: readyTimeout, WriteTimeout: readyTimeout}
+			probes := &http.Server{Handler: operator, ReadTimeout: health.RequestTimeout,
+				WriteTimeout: health.RequestTimeout}
 			defer probes.Close()
 			go probes.Serve(listener) // a failure shows in the liveness probe
 			operator.Run(stopOnSignal(c.Context(), c.ErrOrStderr(), nil))

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/apps/kafkaimage"
 	"github.com/troupe-broker/troupe/internal/format/units"
 	"github.com/troupe-broker/troupe/internal/memory"
 )
@@ -38,6 +39,9 @@ func main() {
 
 // run executes a command line and returns the exit code.
 func run(args []string, in io.Reader, out, problems io.Writer) int {
+	if len(args) > 1 && args[0] == "kafka-image" { // its programs have Kafka's flags
+		return runKafkaImage(kafkaimage.Program{Name: args[1], Args: args[2:], In: in, Out: out, Problems: problems})
+	}
 	root := newRoot()
 	if isCompletionRequest(args) {
 		addCompletions(root)

@@ -40,6 +40,7 @@ remote.storage.url. An interrupted restore continues when the command runs again
   troupe restore /mnt/backups/shop --topic orders=orders-monday --config retention.ms=-1`,
 		RunE: func(c *cobra.Command, args []string) error {
 			f.Patience = s.patience
+			b.patience = s.patience
 			if err := f.parse(); err != nil {
 				return err
 			}

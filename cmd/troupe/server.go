@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/apps/kafkaimage"
 	"github.com/troupe-broker/troupe/node"
 )
 
@@ -30,6 +32,8 @@ type serverFlags struct {
 	expect  int32
 
 	advertiseFrom string
+	// standIn replaces all flags in the image that stands in for Kafka's; otherwise it is nil.
+	standIn *kafkaimage.Broker
 }
 
 func init() {
@@ -123,7 +127,11 @@ func (s *serverFlags) serve(c *cobra.Command, logs *node.LogOutput) error {
 		}
 		return err
 	}
-	printReadyLine(c.OutOrStdout(), n.Ready(), log)
+	ready := n.Ready()
+	if s.standIn != nil {
+		ready += s.standIn.Provision(stopped, n)
+	}
+	printReadyLine(c.OutOrStdout(), ready, log)
 	serving := superviseServing(log, n.Ready())
 	select {
 	case <-stopped.Done():
@@ -150,7 +158,11 @@ func printReadyLine(out io.Writer, line string, log *slog.Logger) {
 }
 
 func (s *serverFlags) config(ctx context.Context, c *cobra.Command, logs io.Writer) (*node.Config, error) {
+	if s.standIn != nil {
+		return s.standIn.Config, nil
+	}
 	s.sources.Env = os.Environ()
+	s.sources.File = cmp.Or(s.sources.File, kafkaimage.ImageConfig())
 	s.sources.Own = map[string]string{}
 	for flag, setting := range map[string]string{"data": "log.dirs", "listeners": "listeners", "http": "http.listener", "nats": "nats.listener", "node-id": "node.id",
 		"cluster": "cluster.listen", "bootstrap-expect": "bootstrap.expect", "registry": "registry.listener"} {
@@ -162,11 +174,25 @@ func (s *serverFlags) config(ctx context.Context, c *cobra.Command, logs io.Writ
 		s.sources.Own["cluster.join"] = strings.Join(s.join, ",")
 	}
 	if s.advertiseFrom != "" {
-		advertised, err := node.AwaitAdvertised(ctx, s.advertiseFrom, logs)
+		advertised, err := s.sources.AwaitAdvertised(ctx, s.advertiseFrom, logs)
 		if err != nil {
 			return nil, err
 		}
 		s.sources.Own["advertised.listeners"] = advertised
 	}
-	return node.Load(s.sources)
+	config, err := node.Load(s.sources)
+	if err == nil {
+		kafkaimage.NoteLosses(config, s.sources)
+	}
+	return config, err
+}
+
+// runKafkaImage runs a program of the image that stands in for Kafka's.
+func runKafkaImage(p kafkaimage.Program) int {
+	c := &cobra.Command{}
+	c.SetContext(context.Background())
+	c.SetOut(p.Out)
+	c.SetErr(p.Problems)
+	p.Serve = func(b *kafkaimage.Broker) bool { return (&serverFlags{standIn: b}).run(c) == nil }
+	return p.Run()
 }

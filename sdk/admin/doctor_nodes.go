@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
@@ -86,6 +87,8 @@ func (f *clusterFacts) checkPresence() (findings []Finding) {
 			findings = append(findings, f.withConsequences(unreadyNodeFinding(m, n.vitals)))
 		case m.State != Alive:
 			findings = append(findings, f.withConsequences(f.downNodeFinding(m)))
+		case len(f.Nodes) == 1 && fault.IsDial(n.silence):
+			findings = append(findings, unreachableAddressFinding(m, n.silence))
 		case n.silence != nil:
 			findings = append(findings, f.withConsequences(silentNodeFinding(m, n.silence)))
 		}
@@ -158,6 +161,15 @@ func silentNodeFinding(m Node, silence error) Finding {
 		found.Evidence = append(found.Evidence, fmt.Sprintf("It leads %s.", text.Plural(m.Leads, "partition")))
 	}
 	return found
+}
+
+// unreachableAddressFinding is for a cluster's only node. It has sent the metadata, so it runs.
+func unreachableAddressFinding(m Node, silence error) Finding {
+	return Finding{Kind: FindingNodeSilent, Severity: SeverityWarning, Nodes: []int32{m.ID},
+		Summary: fmt.Sprintf("Node %d answers at the bootstrap address, but advertises %s, which cannot be reached from here.",
+			m.ID, m.Address),
+		Evidence: []string{fmt.Sprintf("%s: %s.", m.Address, skipReason(silence)), "Clients in this place can neither read nor write."},
+		Remedy:   fault.AdvertisedRemedy}
 }
 
 // withConsequences adds to the finding of impaired nodes what follows from it for partitions and

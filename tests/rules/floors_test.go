@@ -142,8 +142,11 @@ var layers = []layer{
 		forbidden: []string{"net", "net/http"}},
 	{name: "containers", packages: []string{"apps/(kubernetes(/api)?|health)"},
 		allowed: []string{clients, "apps/security", "apps/kubernetes/api"}},
+	{name: "Kafka's tools", packages: []string{"apps/kafkatools"}, allowed: []string{clients, "apps/security"}},
 
 	// Programs that contain both.
+	{name: "stand-in for Kafka's image", packages: []string{"apps/kafkaimage"},
+		allowed: []string{clients, messages, "node", "apps/(health|kafkatools)"}},
 	{name: "embedded brokers", packages: []string{"sdk/(embed|chaos)"}, allowed: []string{clients, "sdk/embed", "node", "sim/.*"}},
 	{name: "simulator", packages: []string{"sim(/.*)?"}, allowed: []string{shared, "(actors|persistence|transport|node|sim)(/.*)?"}},
 	{name: "examples", packages: []string{"examples/.*"}, allowed: slices.Collect(maps.Keys(public))},

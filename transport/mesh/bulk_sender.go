@@ -124,6 +124,7 @@ func (m *Mesh) dial(ctx context.Context, address string) (net.Conn, error) {
 // logUnreachable logs, once a minute, that a connected node's bulk listener cannot be reached.
 func (m *Mesh) logUnreachable(n message.NodeID, address string, err error) {
 	if m.ctx.Err() == nil && !m.peerStops(n) && m.counts.unreachable.add(time.Now()) {
-		m.opts.Log.Warn("mesh: cannot connect to a node's bulk listener: open it to this node (cluster.bulk.listen)", "peer", n, "address", address, "err", err)
+		m.opts.Log.Warn("mesh: cannot connect to a node's bulk listener: if the node has just restarted, DNS may still have its old address; "+
+			"otherwise open it to this node (cluster.bulk.listen)", "peer", n, "address", address, "err", err)
 	}
 }

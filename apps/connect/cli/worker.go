@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/apps/connect/rest"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/memory"
 	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
@@ -45,7 +46,7 @@ FILE has the properties of a Java worker. Flags take precedence over it.
 	w.add(c, p, 0, "info")
 	f := c.Flags()
 	f.StringVar(&w.rest.Listen, "listen", "localhost:8083", "`HOST:PORT` of the REST API; port 0 is a free one")
-	f.StringVar(&w.advertise, "advertise", "", "the `HOST:PORT` by which statuses name this worker, if it is not that of --listen")
+	f.StringVar(&w.advertise, "advertise", "", "the `HOST:PORT` by which statuses and the ready line name this worker, if it is not that of --listen")
 	f.StringArrayVar(&w.options.Directories, "allow-dir", nil,
 		"a `directory` in which connectors may use files, instead of the working directory")
 	f.StringSliceVar(&w.options.SecretVariables, "allow-env", []string{"CONNECT_*"}, "`patterns` of the variables that ${env:NAME} can read")
@@ -135,13 +136,22 @@ func (w *workerFlags) serve(ctx context.Context, c *cobra.Command, properties ma
 	}
 	w.options.Client = client
 	w.options.Name = advertised(server.Addr())
-	member, err := worker.Start(ctx, w.options)
+	var member *worker.Worker
+	notify := func(cause error) { w.options.Log.Info("waiting for the brokers", "err", cause) }
+	err = fault.Redial(ctx, fault.StartPatience, notify, func() (err error) {
+		member, err = worker.Start(ctx, w.options)
+		return err
+	})
 	if err != nil {
 		server.Close()
 		return err
 	}
 	server.Serve(member)
-	fmt.Fprintf(c.OutOrStdout(), "ready url=%s pid=%d\n", server.URL(), os.Getpid())
+	url := server.URL()
+	if scheme, _, _ := strings.Cut(url, "://"); w.advertise != "" {
+		url = scheme + "://" + w.options.Name
+	}
+	fmt.Fprintf(c.OutOrStdout(), "ready url=%s pid=%d\n", url, os.Getpid())
 	<-ctx.Done()
 	slog.Info("the worker is stopping", "cause", context.Cause(ctx))
 	server.Close()
