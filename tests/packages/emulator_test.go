@@ -45,12 +45,14 @@ func needPlatformTools(t *testing.T, programs ...string) {
 type desk struct {
 	*sandbox
 	dir string
+	// env are further variables of its scripts.
+	env []string
 }
 
 // newDesk takes the command line that starts the program under test.
 func newDesk(t *testing.T, troupe string) desk {
 	t.Helper()
-	d := desk{newSandbox(t, "mount -t proc proc /proc; mount -t tmpfs tmpfs /run"+idle), t.TempDir()}
+	d := desk{sandbox: newSandbox(t, "mount -t proc proc /proc; mount -t tmpfs tmpfs /run"+idle), dir: t.TempDir()}
 	must(t, os.Mkdir(d.dir+"/bin", 0o755))
 	must(t, os.Symlink(executable(t), d.dir+"/bin/native"))
 	must(t, os.WriteFile(d.dir+"/bin/troupe", []byte("#!/bin/sh\nexec "+troupe+` "$@"`+"\n"), 0o755))
@@ -74,6 +76,7 @@ func (d desk) script(text string) *exec.Cmd {
 		`cd; PATH=$HOME/bin:$PATH`+"\n"+text)
 	c.Env = append(c.Env, "HOME="+d.dir, "TMPDIR="+d.dir, "LANG=C.UTF-8", "TROUPE_BOOTSTRAP=localhost:9092",
 		"WINEDEBUG=-all", "WINEDLLOVERRIDES=mscoree=;mshtml=")
+	c.Env = append(c.Env, d.env...)
 	return c
 }
 

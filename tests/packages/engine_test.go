@@ -46,18 +46,16 @@ func newEngine(t *testing.T) *engine {
 	needSandbox(t)
 	e := &engine{t: t, root: t.TempDir(), image: map[string]string{}}
 	file := read(t, deploy+"Containerfile")
-	contains(t, file, "RUN deploy/image-root /troupe /image ", "COPY --from=build /image/ /\n")
+	contains(t, file, "COPY --from=build /image/ /\n")
 	_, stage, _ := strings.Cut(file, "\nFROM scratch\n")
 	for line := range strings.Lines(stage) {
 		instruction, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
 		e.image[instruction] = rest
 	}
-	// The last COPY gives the volume to the user.
-	contains(t, e.image["COPY"], "--chown="+e.image["USER"], " "+e.list("VOLUME")[0])
 	output(t, exec.Command(deploy+"image-root", executable(t), e.root))
 	// The binary of the tests may not be static.
-	output(t, exec.Command("sh", "-c", `cd "$0" && chmod 755 . && mkdir proc ".$1" && ldd usr/bin/troupe | grep -o '/[^ ]*' |
-		xargs -r cp --parents --target-directory .`, e.root, e.list("VOLUME")[0]))
+	output(t, exec.Command("sh", "-c", `cd "$0" && chmod 755 . && mkdir proc && ldd usr/bin/troupe | grep -o '/[^ ]*' |
+		xargs -r cp --parents --target-directory .`, e.root))
 	e.host = newSandbox(t, "ip link add name containers up type bridge; ip address add 10.0.0.1/24 dev containers"+idle)
 	return e
 }
@@ -128,9 +126,10 @@ func (c *container) troupe(args ...string) *exec.Cmd {
 	return c.exec(append([]string{"troupe"}, args...)...)
 }
 
-// health runs the image's health check.
+// health runs the image's health check, without its wait for a start.
 func (c *container) health() error {
-	if out, err := c.exec(c.engine.list("HEALTHCHECK")...).CombinedOutput(); err != nil || strings.Contains(string(out), "nothing to check") {
+	if out, err := c.exec(append(c.engine.list("HEALTHCHECK"), "--start-wait=0s")...).CombinedOutput(); err != nil ||
+		strings.Contains(string(out), "nothing to check") {
 		return fmt.Errorf("%s: %v: %s", c.names[0], err, out)
 	}
 	return nil

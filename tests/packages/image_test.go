@@ -3,34 +3,58 @@
 package packages
 
 import (
-	"os"
-	"os/exec"
-	"strings"
+	"fmt"
 	"testing"
 )
 
-// The first stage needs Go's image from a registry, so the test provides the files that it makes.
-func TestPodmanBuildsTheLastStage(t *testing.T) {
-	needPlatformTools(t, "podman", "qemu-aarch64")
-	d := newDesk(t, `qemu-aarch64 "$HOME/mounted/usr/bin/troupe"`)
-	output(t, exec.Command(deploy+"image-root", releaseBinary(t, "linux/arm64"), d.dir+"/stage/image"))
-	must(t, os.Mkdir(d.dir+"/stage/volume", 0o755))
-	_, last, _ := strings.Cut(read(t, deploy+"Containerfile"), "\nFROM scratch\n")
-	last = "FROM scratch\n" + strings.ReplaceAll(last, " --from=build", "")
-	must(t, os.WriteFile(d.dir+"/Containerfile", []byte(last), 0o644))
+func TestContainersOfTheProductionImage(t *testing.T) {
+	p := newPodman(t)
+	p.expect(t, "podman image inspect troupe --format '{{.Config.User}} {{.Config.WorkingDir}} {{.Config.Entrypoint}} {{.Config.Cmd}}'",
+		"65532:65532 /var/lib/troupe [/usr/bin/troupe] [server --config /etc/troupe/troupe.properties]\n")
+	start := func(t *testing.T, flags, command string) {
+		p.run(t, fmt.Sprintf("podman run --detach --name node %s troupe %s", flags, command))
+		p.awaitHealthy(t, "node")
+	}
 
-	const podman = `podman --root "$HOME/images" --runroot /run/images --storage-driver vfs ` +
-		"--cgroup-manager cgroupfs --events-backend none "
-	// Podman keeps further state in /var/lib.
-	d.run(t, "mount -t tmpfs tmpfs /var/lib\n"+podman+
-		"build --pull=never --isolation chroot --layers=false --format docker -f Containerfile -t troupe stage")
-	d.expect(t, podman+"image inspect troupe --format '{{.Config.User}} {{.Config.WorkingDir}} {{.HealthCheck.Test}}'",
-		"65532:65532 /var/lib/troupe [CMD /usr/bin/troupe ready --container]\n")
-	d.expect(t, podman+"image inspect troupe --format '{{.Config.Entrypoint}} {{.Config.Cmd}}'",
-		"[/usr/bin/troupe] [server --config /etc/troupe/troupe.properties]\n")
-
-	d.run(t, `ln -s "$(`+podman+`image mount troupe)" mounted`)
-	d.expect(t, "cd mounted; stat -c '%u:%g %a' var/lib/troupe usr/bin/troupe etc/troupe/troupe.properties",
-		"65532:65532 755\n0:0 755\n0:0 644\n")
-	contains(t, d.run(t, "troupe --version; troupe config check mounted/etc/troupe/troupe.properties"), releaseVersion)
+	p.each(t, "arguments keep the listeners", func(t *testing.T) {
+		start(t, "-p 9092:9092 -p 9644:9644 -e TROUPE_ADVERTISED_LISTENERS=PLAINTEXT://127.0.0.1:9092", "server --set num.partitions=3")
+		p.expect(t, "round-trip 127.0.0.1:9092; troupe ready 127.0.0.1:9644 >/dev/null", "hello\n")
+		p.expect(t, `echo '{"value":"a","timestamp":'"$(date +%s000)"'}' | podman exec -i node troupe produce sorted --json --order-by-time -b localhost:9092 >/dev/null
+			troupe consume sorted --from start --until-end -b 127.0.0.1:9092`, "a\n")
+	})
+	for _, flags := range []string{"--tmpfs /var/lib/troupe", "--user 1000", "--user 1000710000:0", "--user root",
+		"-v new:/data -e TROUPE_LOG_DIRS=/data", "--read-only --read-only-tmpfs=false"} {
+		p.each(t, flags, func(t *testing.T) { start(t, flags, "") })
+	}
+	p.each(t, "a directory of another user", func(t *testing.T) {
+		refused(t, p.script(`mkdir -m 755 roots; podman run -v "$HOME/roots:/mnt" troupe server --data /mnt/data`),
+			"the node runs as 65532:65532, and /mnt belongs to 0:0 with the mode 755")
+	})
+	p.each(t, "another published port", func(t *testing.T) {
+		start(t, "-p 29092:9092 -e TROUPE_ADVERTISED_LISTENERS=PLAINTEXT://127.0.0.1:29092", "")
+		const cause = "advertises 127.0.0.1:29092, which cannot be reached from here"
+		refused(t, p.script("podman exec node troupe topic create orders -b localhost:9092"), cause)
+		contains(t, p.run(t, "podman exec node troupe doctor -b localhost:9092 || true"), "answers at the bootstrap address, but advertises")
+	})
+	p.each(t, "a random port after a restart", func(t *testing.T) {
+		p.run(t, "podman run --detach --name node -p 9092 troupe server --listeners PLAINTEXT://:9092 --advertise-from /advertised")
+		for _, host := range []string{"127.0.0.7", "127.0.0.8"} {
+			p.run(t, "sleep 1; echo PLAINTEXT://"+host+":9092 >advertised; podman cp advertised node:/advertised")
+			p.await(t, "podman exec node troupe node list -b localhost:9092 | grep -F "+host)
+			p.run(t, "podman restart node")
+		}
+	})
+	p.each(t, "a file for Kafka's image", func(t *testing.T) {
+		p.run(t, "echo listeners=SASL_PLAINTEXT://:9092 >server.properties")
+		start(t, `-v data:/var/lib/kafka/data -v "$HOME/server.properties:/mnt/shared/config/server.properties" `+
+			"-e KAFKA_BROKER_ID=2 -e KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181 -e CLUSTER_ID=4L6g3nShT-eMCtK--X86sw", "")
+		contains(t, p.run(t, "podman logs node 2>&1"), "the volume at /var/lib/kafka/data stays empty", "a cluster of its own",
+			"/mnt/shared/config/server.properties is not read", "use the image troupe-kafka", "CLUSTER_ID: it is ignored")
+	})
+	p.each(t, "the Compose file", func(t *testing.T) {
+		p.run(t, `sed '/^  build:/,/dockerfile:/c\  image: troupe' "$TESTDATA/../../../deploy/compose.yaml" >compose.yaml
+			TROUPE_CLUSTER_SECRET='the secret of the test' docker-compose up --wait 2>&1`)
+		p.expect(t, "round-trip 127.0.0.1:9093", "hello\n")
+		contains(t, p.run(t, "podman logs troupe-connect-1"), "ready url=http://connect:8083 ")
+	})
 }
