@@ -398,6 +398,9 @@ if *l = (lane{grantedCredit: granted}); planted.Is("credits-leaked") {
 	{"transport/mesh/link/link.go", `case f.Sequence != lane.lastSequenceReceived+1:`, `case f.Sequence != lane.lastSequenceReceived+1 && !planted.Is("gap-unnoticed"):`},
 	{"actors/broker/image/image.go", `now.After(i.LeaseEnd)`, `now.After(i.LeaseEnd) && !planted.Is("lease-endless")`},
 	{"actors/broker/heartbeat.go", `.Abs() >= leaseDelay {`, `.Abs() >= leaseDelay || planted.Is("lease-renewed-early") {`},
+	// A stream shows a wrong lease only without its own guard against pauses.
+	{"actors/jetstream/pause.go", `s.alarm.at.IsZero() ||`,
+		`s.alarm.at.IsZero() || planted.Is("lease-endless") || planted.Is("lease-renewed-early") ||`},
 	{"persistence/log/deleted.go", `d.Sequences.Has(uint64(offset)+1)`, `(d.Sequences.Has(uint64(offset)+1) || planted.Is("deleted-neighbour-compacted") && d.Sequences.Has(uint64(offset)+2))`},
 	{"sim/planted/planted.go", `const Built = false`, `const Built = true`},
 	{"actors/broker/access/access.go", `if rule.Permission == kmsg.ACLPermissionTypeDeny {`, `
