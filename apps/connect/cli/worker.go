@@ -148,7 +148,7 @@ func (w *workerFlags) serve(ctx context.Context, c *cobra.Command, properties ma
 	}
 	server.Serve(member)
 	url := server.URL()
-	if scheme, _, _ := strings.Cut(url, "://"); w.advertise != "" {
+	if scheme, _, _ := strings.Cut(url, "://"); c.Flags().Changed("advertise") {
 		url = scheme + "://" + w.options.Name
 	}
 	fmt.Fprintf(c.OutOrStdout(), "ready url=%s pid=%d\n", url, os.Getpid())
