@@ -40,23 +40,24 @@ records copied since the tasks were last moved or restarted, and LAG is the numb
 
 func connectorRow(s client.Status) []any {
 	state, failure := s.Connector.State, s.Connector.Trace
-	var trouble string
+	var trouble, loss string
 	var synced tablestatus.Syncs
 	var running, records int64
 	for _, t := range s.Tasks {
 		records += t.Records
+		loss = cmp.Or(loss, tablestatus.DescribeLoss(t.Details))
 		switch t.State {
 		case worker.Running:
 			running++
 			synced.Add(t.Details)
-			trouble = cmp.Or(trouble, t.Details["outage"], t.Details["blocked"], recentError(t),
-				tablestatus.Loss(t.Details))
+			trouble = cmp.Or(trouble, t.Details[tablestatus.Outage], t.Details[tablestatus.BlockedWrite],
+				recentError(t))
 		case worker.Failed:
 			state = worker.Failed
 			failure = cmp.Or(failure, t.Trace)
 		}
 	}
-	failure, _, _ = strings.Cut(cmp.Or(failure, synced.Trouble(), trouble), "\n")
+	failure, _, _ = strings.Cut(cmp.Or(failure, synced.Trouble(), trouble, loss), "\n")
 	return []any{s.Name, s.Type, state, fmt.Sprintf("%d/%d", running, len(s.Tasks)), records, sinkLag(s), dash(text.Clip(failure, 100))}
 }
 

@@ -348,3 +348,36 @@ groups:
         annotations:
           summary: producers write to the source of promoted topics
           description: "This cluster lacks {{ $value }} records. 'troupe mirror status {{ $labels.mirror }}' names the topics."
+      # Every worker reports all connectors of its group.
+      - alert: TroupeConnectorFailed
+        expr: max by (job, connector) (troupe_connect_task_state{state="FAILED"} or increase(troupe_connect_task_failures_total[10m]) > 2)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: a connector's task has failed, or keeps failing
+          description: "'troupe connect status {{ $labels.connector }}' has the error."
+          runbook_url: https://github.com/troupe-broker/troupe/blob/main/docs/runbooks.md#failed-connector
+      - alert: TroupeConnectorLoss
+        expr: max by (job, connector, detail) (troupe_connect_task_loss) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: a connector's target may differ from its source
+          description: "'troupe connect status {{ $labels.connector }}' explains '{{ $labels.detail }}'."
+          runbook_url: https://github.com/troupe-broker/troupe/blob/main/docs/runbooks.md#connector-loss
+      - alert: TroupeSyncTableStopped
+        expr: max by (job, connector) (troupe_connect_sync_tables{phase=~"stopped|blocked"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: tables of a sync are stopped or blocked
+          description: "'troupe connect status {{ $labels.connector }}' has the cause for each table."
+          runbook_url: https://github.com/troupe-broker/troupe/blob/main/docs/runbooks.md#stopped-table
+      - alert: TroupeSlotRetainsWAL
+        expr: max by (job, connector) (troupe_connect_retained_wal_bytes) > 5 * 2^30
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: a replication slot retains over 5 GiB of WAL
+          description: "The slot of {{ $labels.connector }} retains {{ $value | humanize1024 }}B, and can fill the database's disk."
+          runbook_url: https://github.com/troupe-broker/troupe/blob/main/docs/runbooks.md#retained-wal

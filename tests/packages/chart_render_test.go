@@ -168,6 +168,7 @@ func TestChartRendersAlerts(t *testing.T) {
 	text := output(t, offlineHelm(t, "template", "troupe", chart, "-n", namespace, "-s", "templates/alerts.yaml",
 		values("everything"), "--set=prometheusRule.enabled=true,prometheusRule.disabled={TroupeUnderMinISR}"))
 	contains(t, text, "release: prometheus", "{{ $labels.instance }}", `troupe_ready{job="troupe/troupe.shop"}`)
+	contains(t, text, `troupe_connect_task_loss{job="troupe-connect",namespace="shop"}`)
 	omits(t, text, "TroupeUnderMinISR")
 	_, rules, _ := strings.Cut(text, "\nspec:")
 	file := filepath.Join(t.TempDir(), "rules.yaml")

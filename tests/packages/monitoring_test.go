@@ -125,9 +125,9 @@ func incidentMetrics(t *testing.T) (lines []string) {
 
 // operands splits joins, whose sides share only the labels of "on", and choices of two reasons.
 func operands(all []query) (split []query) {
-	join, choice := regexp.MustCompile(`\bon \([^)]*\)`), regexp.MustCompile(`(\w+)\{reason=~"(\w+)\|(\w+)"\}`)
+	join, choice := regexp.MustCompile(`\bon \([^)]*\)`), regexp.MustCompile(`(\w+)\{(reason|phase)=~"(\w+)\|(\w+)"\}`)
 	for _, q := range all {
-		expr := choice.ReplaceAllString(q.Expr, `${1}{reason="$2"} ${1}{reason="$3"}`)
+		expr := choice.ReplaceAllString(q.Expr, `${1}{$2="$3"} ${1}{$2="$4"}`)
 		for _, side := range join.Split(expr, -1) {
 			split = append(split, query{side + " " + join.FindString(expr), q.LegendFormat})
 		}
@@ -138,7 +138,7 @@ func operands(all []query) (split []query) {
 // TestQueriesUseServedMetrics checks the metrics, the labels and the values of labels.
 func TestQueriesUseServedMetrics(t *testing.T) {
 	t.Parallel()
-	served := slices.Concat(servedMetrics(t), linkMetrics(t), incidentMetrics(t))
+	served := slices.Concat(servedMetrics(t), linkMetrics(t), incidentMetrics(t), startTroubledWorker(t).metrics)
 	metric := regexp.MustCompile(`\b((?:troupe|process|go)_\w+)(?:\{([^}]*)\})?`)
 	labels := regexp.MustCompile(`\b(?:by|on) \(([^)]*)\)|\{\{(\w+)\}\}`)
 	ofPrometheus := regexp.MustCompile(`^$|^(job|instance)\b`)

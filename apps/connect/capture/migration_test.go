@@ -43,7 +43,7 @@ func TestOnlyProvenChangesAreHarmless(t *testing.T) {
 		for _, n := range v.Notes {
 			new(Notes).Add(task, n)
 		}
-		loss, _, _ := strings.Cut(tablestatus.Loss(details), ": shop.a")
+		loss, _, _ := strings.Cut(tablestatus.DescribeLoss(details), ": shop.a")
 		if v.ReadsAgain != c.readsAgain || loss != c.loss || (v.Notes == nil) != (c.loss == "" && !c.readsAgain) {
 			t.Errorf("%+v: got %+v", c, v)
 		}

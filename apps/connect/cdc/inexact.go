@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/convert"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -87,7 +88,7 @@ func (x *Inexact) NoteKey(t *connect.Task, r *connect.Record, column, cause stri
 	id := columnID(r, column)
 	t.Log.Warn("a key is not stored exactly, so rows may have been merged", "topic", id[0], "column", id[1],
 		"cause", cause, "partition", r.From.Number, "offset", r.Offset, "remedy", remedy)
-	t.Report("inexact keys", "rows may have been merged by "+x.keys.add(id, cause)+"; "+remedy)
+	t.Report(tablestatus.InexactKeys, "rows may have been merged by "+x.keys.add(id, cause)+"; "+remedy)
 }
 
 // IsUnsigned reports whether a negative field has the bits of the unsigned number in an exact text.

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/convert"
 	"github.com/troupe-broker/troupe/apps/connect/jdbc"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -117,7 +118,7 @@ func (s *Sink) reportCreated(name TableName, record *connect.Record) {
 	}
 	s.task.Log.Warn("a table is created after rows of its topic were written, and lacks them", "table", name.String(),
 		"topic", record.From.Topic, "partition", record.From.Number, "before", record.Offset)
-	s.task.Report("created late", fmt.Sprintf("%s lacks the rows before offset %d of %s: empty it, and reset the offsets",
+	s.task.Report(tablestatus.CreatedLate, fmt.Sprintf("%s lacks the rows before offset %d of %s: empty it, and reset the offsets",
 		name, record.Offset, record.From))
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -132,7 +133,7 @@ func (o *offsets) reportReplaced() {
 		}
 	}
 	if len(topics) > 0 {
-		o.task.Report("replaced table", fmt.Sprintf("a table was replaced or rebuilt: stop the connector, and run "+
+		o.task.Report(tablestatus.ReplacedTable, fmt.Sprintf("a table was replaced or rebuilt: stop the connector, and run "+
 			"troupe group seek %s TOPIC:PARTITION=OFFSET with the first offset that the table lacks, or with the "+
 			"committed offset if it is complete; delete the rows of later inserts first; the topics are %s",
 			text.Quote(o.task.OffsetsGroup), text.List(slices.Sorted(maps.Keys(topics)))))

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -111,7 +112,7 @@ func (m *matching) lose(t *track, isReplaced bool) {
 	mayHaveGrown := !isOpen && !t.isRotated() && (!t.isMissing || !t.isComplete)
 	if !t.isUnbound && (!t.isMissing && t.size > 0 && !t.isComplete || mayHaveGrown && isReplaced) {
 		m.Log.Warn("a file is gone or overwritten; anything after the position was not read", "file", t.name, "position", t.position.Byte)
-		m.Report("lost", fmt.Sprintf("%s is gone or overwritten: anything after its byte %d was not read", t.name, t.position.Byte))
+		m.Report(tablestatus.Lost, fmt.Sprintf("%s is gone or overwritten: anything after its byte %d was not read", t.name, t.position.Byte))
 	}
 	if mayHaveGrown && t.name == m.pattern && !m.isScanned { // it is reported unless it returns
 		t.isDrained = false

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 )
 
 // reportFiles writes what a scan has left unread, or will read again, to the log and the status.
@@ -13,12 +15,12 @@ func (m *matching) reportFiles() {
 	some := func(names []string) string { return strings.Join(names[:min(len(names), 10)], ", ") }
 	if len(m.unread) > 0 {
 		m.Log.Warn("files that look like rotations are not read", "count", len(m.unread), "files", some(m.unread))
-		m.Report("lost", "files that look like rotations are not read, because of their names, their compression, "+
+		m.Report(tablestatus.Lost, "files that look like rotations are not read, because of their names, their compression, "+
 			"or a log that begins as before: "+some(m.unread))
 	}
 	if len(m.passed) > 0 {
 		m.Log.Warn("a link may have moved past files, which are not read", "count", len(m.passed), "files", some(m.passed))
-		m.Report("lost", "a link may have moved past files, which are not read; set file to a pattern of its targets: "+some(m.passed))
+		m.Report(tablestatus.Lost, "a link may have moved past files, which are not read; set file to a pattern of its targets: "+some(m.passed))
 	}
 	if len(m.reread) > 0 {
 		m.Log.Warn("a replaced file is read from its start, so records can repeat", "count", len(m.reread), "files", some(m.reread))

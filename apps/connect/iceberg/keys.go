@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/delta"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/keyindex"
 	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -72,7 +73,7 @@ func (t *target) noteKey(c *change, m *mark) {
 	}
 	m.Partitions = t.session.task.Partitions[m.Topic]
 	if before := t.next[m.from()].Partitions; before > 0 && before < m.Partitions && !t.isOrdered {
-		t.session.task.Report("moved keys", fmt.Sprintf("%s has grown from %d to %d partitions: rows can be outdated "+
+		t.session.task.Report(tablestatus.MovedKeys, fmt.Sprintf("%s has grown from %d to %d partitions: rows can be outdated "+
 			"if several tasks or runs share the backlog from before that", m.Topic, before, m.Partitions))
 	}
 }

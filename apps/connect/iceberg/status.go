@@ -105,7 +105,7 @@ func (s *status) noteOutage(err error) {
 		s.outageBegan = time.Now()
 		s.showTables()
 	}
-	s.showError("outage", err)
+	s.showError(tablestatus.Outage, err)
 }
 
 func (s *status) showError(name string, err error) {

@@ -152,7 +152,7 @@ func (t *target) checkHistory(ctx context.Context, last offsets) error {
 		live, err := t.table.Files(ctx)
 		if err == nil && !slices.ContainsFunc(live, isProof) {
 			s.task.Log.Warn("an Iceberg table has no trace of the sink's last commit", "table", t.name)
-			s.status.showError("unverified", inTable(t.name, errors.New("the snapshot and the files of the last commit "+
+			s.status.showError(tablestatus.Unverified, inTable(t.name, errors.New("the snapshot and the files of the last commit "+
 				"are gone: if that was a rollback and no rewrite, set the offsets to the first missing records")))
 		}
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/metric"
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 )
@@ -59,8 +60,10 @@ func (s *Server) metrics(r *request) (response, error) {
 	skipped := metric.Counter("troupe_connect_skipped_records_total", "Bad records that a task has left out.")
 	failures := metric.Counter("troupe_connect_task_failures_total", "Failures after which a task has started again.")
 	details := metric.Gauge("troupe_connect_task_detail", "1 for each detail in the status of a task, such as lost.")
+	losses := metric.Gauge("troupe_connect_task_loss", "1 for each detail that means that a target may differ from its source.")
+	retained := metric.Gauge("troupe_connect_retained_wal_bytes", "The log that a connector's replication slot retains.")
 	samples := metric.Samples{}
-	samples.Declare(connectors, lag, tasks, records, skipped, failures, details)
+	samples.Declare(connectors, lag, tasks, records, skipped, failures, details, losses, retained)
 	samples.Add(healthy, 0)
 	if s.worker.Health() == nil {
 		samples.Add(healthy, 1)
@@ -69,6 +72,9 @@ func (s *Server) metrics(r *request) (response, error) {
 		samples.Add(connectors, 1, "connector", status.Name, "type", status.Type, "state", status.State)
 		if status.Lag != nil {
 			samples.Add(lag, *status.Lag, "connector", status.Name)
+		}
+		if bytes, isKnown := text.ParseBytes(status.Facts[tablestatus.RetainedWAL]); isKnown {
+			samples.Add(retained, bytes, "connector", status.Name)
 		}
 		tables := tablestatus.Tables{}
 		var synced tablestatus.Syncs
@@ -80,6 +86,9 @@ func (s *Server) metrics(r *request) (response, error) {
 			samples.Add(failures, t.Failures, labels...)
 			for name := range tables.Add(synced.Add(t.Details)) {
 				samples.Add(details, 1, append(labels, "detail", name)...)
+				if tablestatus.SeverityOf(name) == tablestatus.Loss {
+					samples.Add(losses, 1, append(labels, "detail", name)...)
+				}
 			}
 		}
 		addTables(samples, status.Name, tables)

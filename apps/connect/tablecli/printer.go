@@ -111,7 +111,7 @@ func (p *printer) printNotes(now time.Time, v view) {
 	maps.DeleteFunc(p.notes, func(name string, _ bool) bool { return v.notes[name] == "" })
 	for _, name := range slices.Sorted(maps.Keys(v.notes)) {
 		_, detail, _ := strings.Cut(name, ", ")
-		if (p.hasLasted(now, name) || tablestatus.IsRisk(detail)) && !p.notes[name] {
+		if (p.hasLasted(now, name) || tablestatus.SeverityOf(detail) == tablestatus.Risk) && !p.notes[name] {
 			p.notes[name] = true
 			p.say("note", "%s: %s", name, v.notes[name])
 		}

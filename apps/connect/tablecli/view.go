@@ -57,7 +57,7 @@ func newView(statuses []worker.Status) view {
 // delays returns the notes that say what a task is waiting for.
 func (v view) delays() (lines []string) {
 	for _, side := range []string{"SOURCE", "TARGET"} {
-		for _, detail := range []string{"starting", "snapshot", tablestatus.Backlog, "outage", "blocked", "busy"} {
+		for _, detail := range append([]string{"starting", "snapshot"}, tablestatus.Delay.Details()...) {
 			if name := side + ", " + detail; v.notes[name] != "" {
 				lines = append(lines, name+": "+v.notes[name])
 			}

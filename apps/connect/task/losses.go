@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/apps/connect/tablesync"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/format/text"
@@ -94,7 +95,7 @@ func (l *ledger) reportLosses() {
 	if more := len(losses) - lossesShown; more > 0 {
 		losses = append(losses[:lossesShown], "and "+text.Count(more)+" more, which the log has named")
 	}
-	l.report.setDetail("lost", l.plan.Redact(strings.Join(losses, "; ")))
+	l.report.setDetail(tablestatus.Lost, l.plan.Redact(strings.Join(losses, "; ")))
 }
 
 // lowerEnds lowers the end of each place to that of the leader epoch that the sink has read last.

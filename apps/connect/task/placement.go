@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/convert"
 	"github.com/troupe-broker/troupe/apps/connect/plan"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -73,6 +74,6 @@ func (s *sinkRun) judgePlacement() error {
 	}
 	found.isReported = true
 	s.log.Warn("a compacted topic seems to have grown, so deleted rows can be back", "topic", found.moved)
-	s.report.setDetail("deleted rows", finding+"compare the copy with its source")
+	s.report.setDetail(tablestatus.DeletedRows, finding+"compare the copy with its source")
 	return nil
 }

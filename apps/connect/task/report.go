@@ -2,10 +2,13 @@ package task
 
 import (
 	"maps"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -14,8 +17,15 @@ import (
 const (
 	errorBytesMax  = 4000
 	detailBytesMax = 1000
-	detailsMax     = 32
+	// detailsMax limits the details without a severity. The others always have room.
+	detailsMax = 32
 )
+
+// keptDetailsMax limits the details that wait in memory for room in the status.
+const keptDetailsMax = 4096
+
+// unlistedDetails counts the details for which a status has no room.
+const unlistedDetails = "unlisted details"
 
 // blockedTime is how long a write of a sink takes before the status shows it.
 const blockedTime = 10 * time.Second
@@ -48,12 +58,36 @@ func (r *report) snapshot() state.Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.status
-	s.Details = maps.Clone(s.Details)
+	s.Details = listDetails(s.Details)
 	if tables := r.synced.details(); len(tables) > 0 {
+		others := s.Details
 		s.Details = maps.Clone(tables)
-		maps.Copy(s.Details, r.status.Details)
+		maps.Copy(s.Details, others)
 	}
 	return s
+}
+
+// listDetails returns the details that fit into a status. A sink can have one for each of its
+// tables, so these come last.
+func listDetails(all map[string]string) map[string]string {
+	listed := maps.Clone(all)
+	var others, ofTables []string
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if strings.HasPrefix(name, tablestatus.Prefix) {
+			ofTables = append(ofTables, name)
+		} else if tablestatus.SeverityOf(name) == tablestatus.Note {
+			others = append(others, name)
+		}
+	}
+	notes := append(others, ofTables...)
+	if len(notes) <= detailsMax {
+		return listed
+	}
+	for _, name := range notes[detailsMax:] {
+		delete(listed, name)
+	}
+	listed[unlistedDetails] = text.Count(len(notes)-detailsMax) + ", none of which is a loss"
+	return listed
 }
 
 func (r *report) setState(to string) { r.update(func(s *state.Status) { s.State = to }) }
@@ -92,7 +126,8 @@ func (r *report) setDetail(name, value string) {
 		}
 		delete(s.Details, name)
 		isTable := r.synced.setDetail(name, value)
-		if !isTable && value != "" && len(s.Details) < detailsMax {
+		hasRoom := len(s.Details) < keptDetailsMax || tablestatus.SeverityOf(name) != tablestatus.Note
+		if !isTable && value != "" && hasRoom {
 			s.Details[name] = text.Clip(value, detailBytesMax)
 		}
 	})
@@ -101,9 +136,9 @@ func (r *report) setDetail(name, value string) {
 // watchStep shows a detail from blockedTime on, until its result is called. work is as in
 // [connect.SinkTask.BeginStep].
 func (r *report) watchStep(work string) (end func()) {
-	name, fact := "blocked", "a write has not ended"
+	name, fact := tablestatus.BlockedWrite, "a write has not ended"
 	if work != "" {
-		name, fact = "busy", "it has been "+work
+		name, fact = tablestatus.Busy, "it has been "+work
 	}
 	began, shown := time.Now(), make(chan struct{})
 	timer := time.AfterFunc(blockedTime, func() {
@@ -151,8 +186,8 @@ func (r *report) count(records, skipped int) {
 // keepLosses takes over what an earlier task has skipped or lost, so that a restart hides neither.
 // An operator clears the detail "lost" by a stop. A paused task also keeps its synced tables.
 func (r *report) keepLosses(earlier state.Status, target string) {
-	if lost := earlier.Details["lost"]; lost != "" && target != state.Stopped {
-		r.setDetail("lost", lost)
+	if lost := earlier.Details[tablestatus.Lost]; lost != "" && target != state.Stopped {
+		r.setDetail(tablestatus.Lost, lost)
 	}
 	if target == state.Paused {
 		r.update(func(*state.Status) {

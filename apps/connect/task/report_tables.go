@@ -44,8 +44,7 @@ func (t *syncedTables) setDetail(name, value string) bool {
 // noteHalt follows the task's status, since a halted task cannot report on its tables.
 func (t *syncedTables) noteHalt(status *state.Status) {
 	var halt tablestatus.Sync
-	details := status.Details
-	switch delayed := cmp.Or(details["outage"], details["blocked"], details["busy"], details[tablestatus.Backlog]); {
+	switch _, delayed := tablestatus.Delay.Gravest(status.Details); {
 	case status.State == state.Failed:
 		halt = tablestatus.Sync{Phase: tablestatus.Stopped, Cause: "its task has failed"}
 	case status.State == state.Paused:

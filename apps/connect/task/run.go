@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/plan"
 	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/internal/client/anynode"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/level"
@@ -217,6 +218,7 @@ func (u *run) tolerate(place string, failure *plan.Failure) error {
 func (u *run) noteDropped(r *connect.Record) {
 	if c := cdc.Parse(r); c.IsEnvelope && c.Op == cdc.Truncate {
 		u.log.Warn("a transform has dropped a truncate, so copies keep their rows", "topic", r.Topic)
-		u.report.setDetail("dropped truncate", u.plan.Redact("a transform has dropped one of "+text.Escape(r.Topic)+", so copies keep their rows"))
+		u.report.setDetail(tablestatus.DroppedTruncate,
+			u.plan.Redact("a transform has dropped one of "+text.Escape(r.Topic)+", so copies keep their rows"))
 	}
 }

@@ -78,6 +78,9 @@ func (p problem) notice() web.Notice {
 	if p.isTable {
 		return web.Notice{Tone: web.Bad, Title: "Not all tables are synced", Detail: clip(p.message)}
 	}
+	if p.isLoss {
+		return web.Notice{Tone: web.Bad, Title: "The target may differ from the source", Detail: clip(p.message)}
+	}
 	if p.isOutage {
 		return web.Notice{Tone: web.Warning, Title: p.of + " is waiting out an outage", Detail: clip(p.message)}
 	}

@@ -131,11 +131,13 @@ type problem struct {
 	isOutage bool
 	// isTable is set for synced tables that need an operator.
 	isTable bool
+	// isLoss is set if the target may differ from the source.
+	isLoss bool
 }
 
-// problems returns the last error of the connector and of each task, the present ones first.
+// problems returns the errors and losses of the connector and its tasks, the present ones first.
 func problems(s client.Status) []problem {
-	var present, over []problem
+	var present, losses, over []problem
 	if s.Connector.Trace != "" {
 		present = append(present, problem{of: "The connector", message: s.Connector.Trace})
 	}
@@ -146,7 +148,10 @@ func problems(s client.Status) []problem {
 		}
 		p := problem{of: fmt.Sprint("Task ", t.ID), message: cmp.Or(t.Trace, t.LastError), at: t.LastErrorTime,
 			isOver: t.State != failed}
-		if outage := t.Details["outage"]; outage != "" && t.State == running {
+		if loss := tablestatus.DescribeLoss(t.Details); loss != "" {
+			losses = append(losses, problem{of: p.of, message: loss, isLoss: true})
+		}
+		if outage := t.Details[tablestatus.Outage]; outage != "" && t.State == running {
 			p = problem{of: p.of, message: outage, isOutage: true}
 		}
 		if p.message != "" && p.isOver {
@@ -159,7 +164,7 @@ func problems(s client.Status) []problem {
 		present = append(present, problem{message: trouble, isTable: true})
 	}
 	slices.SortStableFunc(over, func(a, b problem) int { return b.at.Compare(a.at) })
-	return append(present, over...)
+	return slices.Concat(present, losses, over)
 }
 
 // age returns a text such as "5 min ago"; empty if it is unknown.

@@ -51,15 +51,22 @@ func syncTable(r *web.Request, synced tablestatus.Syncs) *web.Table {
 	).Titled("Synced tables")
 }
 
-// withoutCauses returns only the synced tables of a task's details. Their causes can quote rows.
+// withoutCauses returns only the synced tables and losses of a task. Their causes can quote rows.
 func withoutCauses(details map[string]string) map[string]string {
+	const hidden = "the cause is hidden because it can quote masked data"
 	var synced tablestatus.Syncs
 	synced.Add(details)
 	for _, t := range synced.Tables {
 		if t.Cause != "" {
-			t.Cause = "the cause is hidden because it can quote masked data"
+			t.Cause = hidden
 			synced.Set(t)
 		}
 	}
-	return synced.Details(math.MaxInt)
+	shown := synced.Details(math.MaxInt)
+	for _, name := range tablestatus.Loss.Details() {
+		if details[name] != "" {
+			shown[name] = hidden
+		}
+	}
+	return shown
 }

@@ -59,3 +59,13 @@ func TestErrorsOfTasksAreHiddenFromUsersWithMasks(t *testing.T) {
 		t.Error(all)
 	}
 }
+
+func TestUsersWithMasksSeeALossWithoutItsCause(t *testing.T) {
+	s := client.Status{Tasks: []client.TaskStatus{{Details: map[string]string{"lost": "private",
+		"skipped": "private"}}}}
+	maskErrors(&web.User{Masks: mask.Rules{{}}}, &s)
+	all := problems(s)
+	if len(all) != 1 || !all[0].isLoss || strings.Contains(all[0].message, "private") || len(s.Tasks[0].Details) != 1 {
+		t.Error(all, s.Tasks[0].Details)
+	}
+}

@@ -219,3 +219,24 @@ tests:
               summary: new producers, groups or transactional IDs are refused
               description: bad refuses new transactional_ids. 'troupe doctor' names the client.
               runbook_url: https://github.com/troupe-broker/troupe/blob/main/docs/runbooks.md#transactional-id-flood
+  - interval: 1m
+    input_series:
+      - {series: 'troupe_connect_task_state{job="good",connector="a",state="FAILED"}', values: _x17 1 1}
+      - {series: 'troupe_connect_task_state{job="good",connector="b",state="RUNNING"}', values: 1x20}
+      - {series: 'troupe_connect_task_failures_total{job="good",connector="b"}', values: 7x14 8x5}
+      - {series: 'troupe_connect_task_state{job="bad",connector="a",state="FAILED"}', values: 1x20}
+      - {series: 'troupe_connect_task_failures_total{job="bad",connector="b"}', values: 0+1x20}
+      - {series: 'troupe_connect_task_loss{job="bad",connector="a",detail="lost"}', values: 1x20}
+      - {series: 'troupe_connect_sync_tables{job="good",connector="a",phase="following"}', values: 9x20}
+      - {series: 'troupe_connect_sync_tables{job="good",connector="a",phase="stopped"}', values: 0x20}
+      - {series: 'troupe_connect_sync_tables{job="bad",connector="a",phase="blocked"}', values: 1x20}
+      - {series: 'troupe_connect_retained_wal_bytes{job="good",connector="a"}', values: 5e9x20}
+      - {series: 'troupe_connect_retained_wal_bytes{job="bad",connector="a"}', values: 6e9x20}
+    promql_expr_test:
+      - expr: sum by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="TroupeConnectorFailed",job="bad"}', value: 2}
+          - {labels: '{alertname="TroupeConnectorLoss",job="bad"}', value: 1}
+          - {labels: '{alertname="TroupeSyncTableStopped",job="bad"}', value: 1}
+          - {labels: '{alertname="TroupeSlotRetainsWAL",job="bad"}', value: 1}

@@ -175,7 +175,7 @@ func inspect(ctx context.Context, t *connect.Task) (facts map[string]string, err
 			"hint": "the slot retains WAL until it is dropped: troupe connect delete " + text.Quote(t.Name) + " --purge",
 		}
 		if s.restart != 0 && s.confirmed != 0 {
-			facts["retained WAL"] = text.Bytes(max(int64(s.end-s.restart), 0))
+			facts[tablestatus.RetainedWAL] = text.Bytes(max(int64(s.end-s.restart), 0))
 			facts["unconfirmed WAL"] = text.Bytes(max(int64(s.end-s.confirmed), 0))
 		}
 		return d.addSideEffects(ctx, facts, s)

@@ -3,12 +3,14 @@
 {{- if .enabled }}
 {{- $values := . }}{{ $unknown := .disabled | default list }}{{ $file := $.Files.Get "files/alerts.yaml" | fromYaml }}
 {{- $job := printf `job="troupe/%s"` (include "troupe.globalName" $) }}
+{{- $workers := printf `job="%s-connect",namespace=%q` (include "troupe.name" $) $.Release.Namespace }}
 {{- range $group := $file.groups }}
   {{- $rules := list }}
   {{- range .rules }}
     {{- /* Each release watches only its own nodes, or two releases would both raise every alert. */}}
     {{- if $.Values.serviceMonitor.enabled }}
-      {{- $scoped := regexReplaceAll `\b(up|(troupe|process)_\w+)\b` .expr (print "${1}{" $job "}") }}
+      {{- $own := ternary $workers $job (contains "troupe_connect_" .expr) }}
+      {{- $scoped := regexReplaceAll `\b(up|(troupe|process)_\w+)\b` .expr (print "${1}{" $own "}") }}
       {{- $_ := set . "expr" (replace "}{" "," $scoped) }}
     {{- end }}
     {{- $_ := mergeOverwrite .labels (dict "namespace" $.Release.Namespace) ($values.alertLabels | default dict) }}
