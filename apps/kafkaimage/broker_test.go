@@ -112,6 +112,8 @@ func TestContainersBecomeBrokers(t *testing.T) {
 		{service{env: threeVoters + "KAFKA_LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9093 KAFKA_AUTHORIZER_CLASS_NAME=acl"},
 			"text in TROUPE_CLUSTER_SECRET"},
 		{service{files: "/mnt/shared/config/" + saslFile}, "SASL_PLAINTEXT://:9092"},
+		{service{files: "/opt/kafka_2.13-2.8.1/config/" + saslFile}, "SASL_PLAINTEXT://:9092"},
+		{service{files: "/bitnami/kafka/config/kraft/" + saslFile}, "SASL_PLAINTEXT://:9092"},
 		{service{env: "KAFKA_NODE_ID=7", files: "/opt/kafka/config/server.properties=#none /etc/kafka/" + saslFile}, "node=7 "},
 		{service{env: "KAFKA_CFG_NODE_ID=7", files: "/bitnami/kafka/config/" + saslFile}, "SASL_PLAINTEXT://:9092"},
 		{service{env: "KAFKA_CFG_LISTENERS=PLAINTEXT://:9092", files: "/bitnami/kafka/config/" + saslFile},

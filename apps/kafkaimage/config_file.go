@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -22,14 +23,30 @@ var configFiles = []string{
 	"/etc/kafka/server.properties",
 	"/kafka/config/server.properties",
 	"/etc/kafka/docker/server.properties",
+	// These are rarer, or of older images.
+	"/bitnami/kafka/config/kraft/server.properties",
+	"/opt/bitnami/kafka/config/kraft/server.properties",
+	"/bitnami/kafka/conf/server.properties",
+	"/opt/bitnami/kafka/conf/server.properties",
+	"/opt/kafka/config/kraft/server.properties",
+	"/etc/kafka/kraft/server.properties",
+	"/opt/kafka_*/config/server.properties",
 }
 
 // confluentTemplate is rendered by Confluent's image, with Jinja.
 const confluentTemplate = "/etc/confluent/docker/kafka.properties.template"
 
 // mountedConfigs returns the files that have settings, or that cannot be read.
-func (c *container) mountedConfigs() []string {
-	return slices.DeleteFunc(slices.Clone(configFiles), func(name string) bool { return !c.hasSettings(name) })
+func (c *container) mountedConfigs() (files []string) {
+	for _, pattern := range configFiles {
+		matches, _ := filepath.Glob(c.path(pattern)) // the patterns are valid
+		for _, match := range matches {
+			if name := strings.TrimPrefix(match, c.root); c.hasSettings(name) {
+				files = append(files, name)
+			}
+		}
+	}
+	return files
 }
 
 func (c *container) hasSettings(name string) bool {
