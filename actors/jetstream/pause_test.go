@@ -42,7 +42,7 @@ func TestALeaderThatWakesFromAPauseDeliversNothingBeforeASave(t *testing.T) {
 		}
 		s.stateSaved(c, message.CoordinatorNotAvailable)
 		s.active = true
-		s.advance(leased{c.Actor})
+		s.advance(leased(c))
 		if len(s.consumers.agenda.awake) != 1 {
 			t.Fatal("the consumer has had a turn after a refused save")
 		}

@@ -81,7 +81,7 @@ func (p Program) serve(c *container, line startLine) error {
 	return err
 }
 
-const serverStartUsage = "usage: kafka-server-start [-daemon] server.properties [--override name=value]..."
+const serverStartUsage = "usage: kafka-server-start [-daemon] server.properties [--override name=value]"
 
 func (p Program) runServerStart(c *container) error {
 	if len(p.Args) == 0 || p.Args[0] != "-daemon" {

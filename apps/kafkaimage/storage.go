@@ -39,7 +39,7 @@ func readFormatted(file string) (f formatted, err error) {
 
 const storageUsage = `usage: kafka-storage random-uuid
        kafka-storage format -t CLUSTER_ID -c FILE [--add-scram 'SCRAM-SHA-256=[name=admin,password=secret]']...
-A node formats its directory by itself. format only passes the cluster's ID and first users on to it.`
+A node formats its directory by itself. format only passes the cluster's ID and first users on to it`
 
 // runStorage is kafka-storage.
 func (c *container) runStorage(args []string, out io.Writer) error {

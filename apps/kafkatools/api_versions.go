@@ -68,7 +68,7 @@ func runAPIVersions(v *invocation) error {
 	defer c.close()
 	found, err := c.brokers()
 	if err != nil {
-		return fmt.Errorf("Request METADATA failed on brokers [%s]: %w", p["bootstrap.servers"], err)
+		return kafkaErrorf("Request METADATA failed on brokers [%s]: %w", p["bootstrap.servers"], err)
 	}
 	for _, b := range hashOrder(found.Brokers, defaultCapacity, brokerHash) {
 		var text string

@@ -40,16 +40,16 @@ func alterQuotasOrUser(c *cluster, e entity, ch changes) error {
 		if _, ok := mechanisms[name]; ok && isUser {
 			credentials++
 		} else if !among(quotas, name) {
-			return fmt.Errorf("Unexpected config name for '%s': %s", strings.Join(e.types, "' and '"), name)
+			return kafkaErrorf("Unexpected config name for '%s': %s", strings.Join(e.types, "' and '"), name)
 		}
 	}
 	switch {
 	case credentials == 0:
 		return alterQuotas(c, e, ch)
 	case e.names[0] == "":
-		return errors.New("The use of --entity-default or --user-defaults is not allowed with User SCRAM Credentials using --bootstrap-server.")
+		return kafkaErrorf("The use of --entity-default or --user-defaults is not allowed with User SCRAM Credentials using --bootstrap-server.")
 	case credentials < len(ch.names()):
-		return errors.New("Cannot alter both quota and SCRAM credential configs simultaneously for 'users' using --bootstrap-server.")
+		return kafkaErrorf("Cannot alter both quota and SCRAM credential configs simultaneously for 'users' using --bootstrap-server.")
 	}
 	return alterCredentials(c, e.names[0], ch)
 }
@@ -64,7 +64,7 @@ func alterCredentials(c *cluster, user string, ch changes) error {
 	for _, name := range slices.Sorted(maps.Keys(ch.set)) {
 		parts := credential.FindStringSubmatch(ch.set[name])
 		if parts == nil {
-			return fmt.Errorf("Invalid credential property %[1]s: write %[1]s=[iterations=N,password=PASSWORD]", name)
+			return kafkaErrorf("Invalid credential property %[1]s: write %[1]s=[iterations=N,password=PASSWORD]", name)
 		}
 		iterations := int64(scramIterations)
 		if parts[1] != "" && parts[1] != "-1" {
@@ -72,11 +72,11 @@ func alterCredentials(c *cluster, user string, ch changes) error {
 		}
 		switch {
 		case iterations < scramIterations:
-			return fmt.Errorf("Iterations %d is less than the minimum %d required for %s", iterations, scramIterations, name)
+			return kafkaErrorf("Iterations %d is less than the minimum %d required for %s", iterations, scramIterations, name)
 		case iterations > 4*scramIterations:
-			return errors.New("Too many iterations")
+			return kafkaErrorf("Too many iterations")
 		case parts[2] == "":
-			return errors.New("Password must not be empty")
+			return kafkaErrorf("Password must not be empty")
 		}
 		upserts = append(upserts, kadm.UpsertSCRAM{User: user, Mechanism: mechanisms[name],
 			Iterations: int32(iterations), Password: parts[2]})
@@ -106,14 +106,14 @@ func alterQuotas(c *cluster, e entity, ch changes) error {
 	for _, name := range ch.delete {
 		isSet := func(v kmsg.DescribeClientQuotasResponseEntryValue) bool { return v.Key == name }
 		if len(existing) == 0 || !slices.ContainsFunc(existing[0].Values, isSet) {
-			return fmt.Errorf("Invalid config(s): %s", name)
+			return kafkaErrorf("Invalid config(s): %s", name)
 		}
 		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: name, Remove: true})
 	}
 	for _, name := range slices.Sorted(maps.Keys(ch.set)) {
 		value, err := strconv.ParseFloat(ch.set[name], 64)
 		if err != nil {
-			return fmt.Errorf("Cannot parse quota configuration value for %s: %s", name, ch.set[name])
+			return kafkaErrorf("Cannot parse quota configuration value for %s: %s", name, ch.set[name])
 		}
 		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: name, Value: value})
 	}

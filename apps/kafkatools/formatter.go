@@ -142,7 +142,7 @@ func (f *formatter) appendField(b, field []byte, property string) ([]byte, error
 		return append(b, field...), nil
 	}
 	if d.size != 0 && d.size != len(field) {
-		return b, fmt.Errorf("Size of data received by %s is not %d", class, d.size)
+		return b, kafkaErrorf("Size of data received by %s is not %d", class, d.size)
 	}
 	return append(b, d.text(field)...), nil
 }

@@ -124,10 +124,10 @@ func (r *reset) checkPartitions(partitions []topicPartition) error {
 		}
 	}
 	if absent != nil {
-		return fmt.Errorf(`The partitions "%s" do not exist`, strings.Join(absent, ","))
+		return kafkaErrorf(`The partitions "%s" do not exist`, strings.Join(absent, ","))
 	}
 	if offline != nil {
-		return fmt.Errorf(`The partitions "%s" have no leader`, strings.Join(offline, ","))
+		return kafkaErrorf(`The partitions "%s" have no leader`, strings.Join(offline, ","))
 	}
 	return nil
 }
@@ -273,7 +273,7 @@ var isoDuration = regexp.MustCompile(`(?i)^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)
 func parseISODuration(typed string) (d time.Duration, err error) {
 	parts := isoDuration.FindStringSubmatch(typed)
 	if parts == nil || strings.Join(parts[1:], "") == "" || strings.HasSuffix(strings.ToUpper(typed), "T") {
-		return 0, errors.New("Text cannot be parsed to a Duration")
+		return 0, kafkaErrorf("Text cannot be parsed to a Duration")
 	}
 	const longest = 100 * 365 * 24 * time.Hour // reaches back beyond 1970, and cannot overflow
 	for i, unit := range []time.Duration{24 * time.Hour, time.Hour, time.Minute, time.Second} {

@@ -111,7 +111,7 @@ func runCub(v *invocation) error {
 		return nil
 	})
 	if errors.Is(err, kerr.RequestTimedOut) {
-		return fmt.Errorf("Expected %d brokers but found only %d.", expected, found)
+		return kafkaErrorf("Expected %d brokers but found only %d.", expected, found)
 	}
 	return err
 }

@@ -3,7 +3,6 @@ package kafkatools
 import (
 	"bufio"
 	"bytes"
-	"fmt"
 	"io"
 	"regexp"
 	"strings"
@@ -110,7 +109,7 @@ func (p *lineParser) parse(line string) (*kgo.Record, error) {
 			return p.field(field)
 		}
 		if !p.ignoresErrors {
-			err = fmt.Errorf("No %s found on line number %d: '%s'", name, p.lineNumber, line)
+			err = kafkaErrorf("No %s found on line number %d: '%s'", name, p.lineNumber, line)
 		}
 		return nil
 	}
@@ -138,9 +137,9 @@ func (p *lineParser) parseHeaders(text string) (headers []kgo.RecordHeader, err 
 		case !found && p.ignoresErrors:
 			headers = append(headers, kgo.RecordHeader{Key: pair})
 		case !found:
-			return nil, fmt.Errorf("No header key separator found in pair '%s' on line number %d", pair, p.lineNumber)
+			return nil, kafkaErrorf("No header key separator found in pair '%s' on line number %d", pair, p.lineNumber)
 		case p.field(key) == nil:
-			return nil, fmt.Errorf("Header keys should not be equal to the null marker '%s' as they can't be null", key)
+			return nil, kafkaErrorf("Header keys should not be equal to the null marker '%s' as they can't be null", key)
 		default:
 			headers = append(headers, kgo.RecordHeader{Key: key, Value: p.field(value)})
 		}

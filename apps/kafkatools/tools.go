@@ -105,3 +105,6 @@ func (t *tool) invoke(v *invocation, args []string) (err error) {
 	}
 	return t.run(v)
 }
+
+// kafkaErrorf returns an error in Kafka's own words, which are whole sentences.
+func kafkaErrorf(format string, values ...any) error { return fmt.Errorf(format, values...) }

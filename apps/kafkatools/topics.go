@@ -3,7 +3,6 @@ package kafkatools
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"maps"
 	"math"
 	"regexp"
@@ -103,7 +102,7 @@ func topicPattern(typed string) (*regexp.Regexp, error) {
 // wholeMatch compiles an expression that must match a whole name.
 func wholeMatch(expression string) (*regexp.Regexp, error) {
 	if _, err := regexp.Compile(expression); err != nil {
-		return nil, fmt.Errorf("%s is an invalid regex.", expression)
+		return nil, kafkaErrorf("%s is an invalid regex.", expression)
 	}
 	return regexp.Compile("^(?:" + expression + ")$")
 }
@@ -137,7 +136,7 @@ func matchingTopics(v *invocation, c *cluster) (*kmsg.MetadataResponse, error) {
 func existingTopics(v *invocation, c *cluster) (*kmsg.MetadataResponse, error) {
 	found, err := matchingTopics(v, c)
 	if err == nil && len(found.Topics) == 0 && v.value("topic") != "" && !v.has("if-exists") {
-		return nil, fmt.Errorf("Topic '%s' does not exist as expected", v.value("topic"))
+		return nil, kafkaErrorf("Topic '%s' does not exist as expected", v.value("topic"))
 	}
 	return found, err
 }
@@ -176,11 +175,11 @@ func createTopic(v *invocation, c *cluster) error {
 	}
 	switch {
 	case v.has("replication-factor") && (factor < 1 || factor > math.MaxInt16):
-		return errors.New("The replication factor must be between 1 and 32767 inclusive")
+		return kafkaErrorf("The replication factor must be between 1 and 32767 inclusive")
 	case v.has("partitions") && topic.NumPartitions < 1:
-		return errors.New("The partitions must be greater than 0")
+		return kafkaErrorf("The partitions must be greater than 0")
 	case topic.Topic == "":
-		return errors.New("The given topic name '' cannot be represented in a request.")
+		return kafkaErrorf("The given topic name '' cannot be represented in a request.")
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Topics = append(request.Topics, topic)
@@ -204,7 +203,7 @@ func topicConfigs(o *options) (configs []kmsg.CreateTopicsRequestTopicConfig) {
 	for _, pair := range o.all("config") {
 		parts := split(strings.TrimSpace(pair), "=")
 		if len(parts) != 2 {
-			o.fail(errors.New(`requirement failed: Invalid topic config: all configs to be added must be in the format "key=val".`))
+			o.fail(kafkaErrorf(`requirement failed: Invalid topic config: all configs to be added must be in the format "key=val".`))
 			return nil
 		}
 		values[strings.TrimSpace(parts[0])] = strings.TrimSpace(parts[1])

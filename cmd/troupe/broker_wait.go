@@ -31,8 +31,8 @@ type brokerWait struct {
 	out      io.Writer
 	limit    time.Duration // 0: no limit
 	consumer bool          // the client is a consumer: it waits only while brokers do not answer
-	// advertised explains a wait for an advertised address; nil: none does.
-	advertised *fault.Advertised
+	// advertised explains a wait for an advertised address.
+	advertised fault.Advertised
 
 	mu     sync.Mutex
 	target string // the addresses of the brokers
@@ -86,10 +86,7 @@ func (w *brokerWait) check(now time.Time) error {
 	if w.since.IsZero() {
 		return nil
 	}
-	cause := cmp.Or(w.cause, "no answer")
-	if w.advertised != nil {
-		cause = w.advertised.Explain(errors.New(cause)).Error()
-	}
+	cause := w.advertised.Explain(errors.New(cmp.Or(w.cause, "no answer"))).Error()
 	waited := now.Sub(w.since)
 	if w.limit > 0 && waited >= w.limit {
 		return fmt.Errorf("gave up after %v of waiting for %s: %s", w.limit, w.target, cause)
@@ -102,7 +99,9 @@ func (w *brokerWait) check(now time.Time) error {
 }
 
 // options have the client report to w.
-func (w *brokerWait) options() []kgo.Opt { return []kgo.Opt{kgo.WithLogger(w), kgo.WithHooks(w)} }
+func (w *brokerWait) options() []kgo.Opt {
+	return []kgo.Opt{kgo.WithLogger(w), kgo.WithHooks(w, &w.advertised)}
+}
 
 // OnNewClient implements kgo.HookNewClient.
 func (w *brokerWait) OnNewClient(client *kgo.Client) {

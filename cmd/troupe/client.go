@@ -33,9 +33,8 @@ type clusterAddress struct {
 	login     loginFlags
 	wait      *brokerWait // nil: a command fails at once if no broker answers
 	// patience is how long a command without wait tries again if its first connection is refused.
-	patience   time.Duration
-	advertised fault.Advertised
-	problems   func() io.Writer
+	patience time.Duration
+	problems func() io.Writer
 
 	// settings returns what the flags stand for. A password is asked for only once.
 	settings func() (clientSettings, error)
@@ -74,7 +73,7 @@ func (f *clientFlags) attach(c *cobra.Command) *cobra.Command {
 
 // waitForBrokers makes the command wait for brokers, and adds the flag for the longest wait.
 func (b *clusterAddress) waitForBrokers(c *cobra.Command, fetches bool) {
-	b.wait = &brokerWait{consumer: fetches, advertised: &b.advertised}
+	b.wait = &brokerWait{consumer: fetches}
 	c.Flags().Var(when.Flag(&b.wait.limit, deliveryTimeout), "timeout",
 		"give up when no broker has answered for this long; 0 waits forever")
 }
@@ -95,7 +94,6 @@ func (b *clusterAddress) newClient(options ...kgo.Opt) (*kgo.Client, error) {
 		// With the default age a command would show a cluster as it was five seconds ago.
 		kgo.MetadataMinAge(metadataAgeMin),
 		bounded.BatchLimit(),
-		kgo.WithHooks(&b.advertised),
 	}, ssl.KafkaOptions(configured, options))...)
 	if err != nil {
 		return nil, usageError{err}
@@ -163,12 +161,13 @@ const retryPause = 250 * time.Millisecond
 
 // withClient calls do with a client of the cluster.
 func (b *clusterAddress) withClient(ctx context.Context, do func(*kgo.Client) error) error {
-	client, err := b.dial(ctx)
+	var advertised fault.Advertised
+	client, err := b.dial(ctx, kgo.WithHooks(&advertised))
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	return b.advertised.Explain(explainOldNode(ctx, client, do(client)))
+	return advertised.Explain(explainOldNode(ctx, client, do(client)))
 }
 
 // connectSDK returns a client of the SDK for brokers that have answered.

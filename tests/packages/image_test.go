@@ -34,6 +34,7 @@ func TestContainersOfTheProductionImage(t *testing.T) {
 		start(t, "-p 29092:9092 -e TROUPE_ADVERTISED_LISTENERS=PLAINTEXT://127.0.0.1:29092", "")
 		const cause = "advertises 127.0.0.1:29092, which cannot be reached from here"
 		refused(t, p.script("podman exec node troupe topic create orders -b localhost:9092"), cause)
+		refused(t, p.script("echo a | podman exec -i node troupe produce orders --timeout 3s -b localhost:9092"), cause)
 		contains(t, p.run(t, "podman exec node troupe doctor -b localhost:9092 || true"), "answers at the bootstrap address, but advertises")
 	})
 	p.each(t, "a random port after a restart", func(t *testing.T) {
