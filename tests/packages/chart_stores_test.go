@@ -86,7 +86,9 @@ func (k *kubelet) shareEmulator(cloud *servers.Cloud, variables []string) object
 		case value == cloud.KeyFile:
 			name, value = "GOOGLE_CREDENTIALS", cloud.Key
 		case strings.HasSuffix(name, "_FILE") && value != "":
-			output(k.t, exec.Command("install", "-D", value, k.engine.root+value))
+			mounted := "/run/emulator" + value // the pod's own /tmp would hide it
+			output(k.t, exec.Command("install", "-D", value, k.engine.root+mounted))
+			value = mounted
 		}
 		data[name] = value
 		for _, address := range regexp.MustCompile(`127\.0\.0\.1:\d+`).FindAllString(value, -1) {
