@@ -129,7 +129,10 @@ func TestQueuesAreRestored(t *testing.T) {
 		t.Errorf("the partial backup warns of %q", partial.Warnings)
 	}
 	old.deleteTopic("jobs")
+	// That a letter was written is stored a moment later, so the backup may still owe that of "late".
 	other := startAnother(t, fewShareCoordinators)
+	other.CreateTopic("dlq.jobs", 1)
+	other.configure(kmsg.ConfigResourceTypeTopic, "dlq.jobs", "errors.deadletterqueue.group.enable", "true")
 	for _, h := range []*harness{old, other} {
 		h.restore(old.store, RestoreOptions{ID: partial.ID})
 		h.awaitUnfinished("later:delayed new:ready")
