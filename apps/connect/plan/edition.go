@@ -6,7 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/troupe-broker/troupe/apps/connect/state"
+	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -72,6 +75,68 @@ func (c *Catalog) EditionOf(stored map[string]string, origin state.Origin) state
 		return state.Edition04
 	}
 	return ""
+}
+
+// Defaults belong to a connector's name: an edition, and the values that were stored when it was
+// created. The zero value means that the name is new.
+type Defaults struct {
+	edition state.Edition
+	stored  string
+}
+
+// DefaultsOf returns the defaults of a name, by the rules of [Catalog.EditionOf].
+func (c *Catalog) DefaultsOf(stored map[string]string, origin state.Origin) Defaults {
+	d := Defaults{edition: c.EditionOf(stored, origin)}
+	if d.edition == state.Edition06 {
+		d.stored = origin.Defaults
+	}
+	return d
+}
+
+// DefaultsAt returns the defaults of a new name at a feature level, so that a rollback changes
+// none. Kafka has the level 0.
+func DefaultsAt(featureLevel int16) Defaults {
+	switch {
+	case featureLevel == 0 || featureLevel > level.Release060:
+		return Defaults{state.Edition06, encodedSafeDefaults()}
+	case featureLevel > level.Release050:
+		return Defaults{edition: state.Edition06}
+	case featureLevel > level.Release040:
+		return Defaults{edition: state.Edition05}
+	case featureLevel == level.Release040:
+		return Defaults{edition: state.Edition04}
+	}
+	return Defaults{edition: state.Edition03}
+}
+
+// IsAfter03 reports whether Java's class names mean Java's behavior. Other names need no record
+// while they have offsets or settings, from which their edition is inferred.
+func (d Defaults) IsAfter03() bool { return d.edition != state.Edition03 }
+
+// IsStored reports whether the topic of offsets names the edition.
+func (d Defaults) IsStored(origin state.Origin) bool { return d.edition == origin.Stored }
+
+// Records returns the records that store the defaults of a name. They must be committed no later
+// than any change of its offsets.
+func (d Defaults) Records(o *state.Offsets, name string) []*kgo.Record {
+	if !d.IsAfter03() {
+		return o.FirstEditionRecords(name)
+	}
+	return o.EditionRecords(name, d.edition, d.stored)
+}
+
+// Apply returns a copy of settings that [Catalog.Plan] reads with these defaults.
+func (d Defaults) Apply(settings map[string]string) map[string]string {
+	all := WithEdition(settings, d.edition)
+	if d.stored != "" && strings.TrimSpace(settings[editionSetting]) == "" {
+		all[storedMark] = d.stored
+	}
+	return all
+}
+
+// PlanAlike reports whether settings mean the same with both defaults.
+func (c *Catalog) PlanAlike(settings map[string]string, a, b Defaults) bool {
+	return a.stored == b.stored && c.DescribeEdition(a.Apply(settings)) == c.DescribeEdition(b.Apply(settings))
 }
 
 // WithEdition returns a copy of settings that [Catalog.Plan] reads with an edition's defaults.

@@ -39,6 +39,7 @@ func Unmarked(settings map[string]string) map[string]string {
 	all := maps.Clone(settings)
 	delete(all, javaMark)
 	delete(all, editionMark)
+	delete(all, storedMark)
 	return all
 }
 
@@ -79,13 +80,16 @@ func outboxWarning(settings map[string]string) string {
 	if strings.TrimSpace(mode) != "filtered" && (mode != "" || class != "PostgresConnector") {
 		return ""
 	}
-	for name, value := range settings {
-		if strings.HasPrefix(name, "transforms.") && strings.HasSuffix(strings.TrimSpace(value), "EventRouter") {
-			return "with publication.autocreate.mode=filtered, an outbox table or partition that is created later " +
-				"can lose its first events: use a publication FOR ALL TABLES WITH (publish = 'insert')"
-		}
+	if !routesOutbox(settings) {
+		return ""
 	}
-	return ""
+	condition := "with publication.autocreate.mode=filtered"
+	isOwn := class == "PostgresConnector" && !AsksForJava(settings)
+	if isOwn && storedDefaults(settings)["publication.all.inserts"] != "" && settings["publication.all.inserts"] == "" {
+		condition += ", and no superuser at the first start"
+	}
+	return condition + ", an outbox table or partition that is created later " +
+		"can lose its first events: use a publication FOR ALL TABLES WITH (publish = 'insert')"
 }
 
 func (c *Catalog) describeDefaults(stored map[string]string) string {
@@ -127,6 +131,14 @@ func (b builder) useFor(name string) connect.Use {
 	inherits := use.IsDefault && b.config.JavaClass() != ""
 	use.IsJava = followsJava(b.settings, strings.Contains(name, ".") || inherits)
 	return use
+}
+
+// withDefaults returns the settings of a transform. Only its short name gets the stored defaults.
+func (b builder) withDefaults(class, prefix string, defined []connect.Setting) []connect.Setting {
+	if b.use.IsJava || strings.Contains(b.settings[prefix+"type"], ".") {
+		return defined
+	}
+	return withStoredDefaults(class, defined, b.settings)
 }
 
 // ignoresUnknown reports whether an unknown setting of a class only gets a warning.

@@ -274,7 +274,7 @@ func instantiate[T any](b builder, class *connect.Class[T], prefix string, value
 		return judgeUnknown(class.Settings, name, values[name], ignoresUnknown(class, b.use))
 	})
 	var err error
-	b.use.Config, err = connect.NewConfig(class.Settings, values)
+	b.use.Config, err = connect.NewConfig(b.withDefaults(class.Name, prefix, class.Settings), values)
 	if err == nil {
 		made, err = class.New(b.use)
 	}

@@ -61,6 +61,9 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 		return nil, f.problems
 	}
 	own := withKeptDefaults(connector.Class, Settings(connector), settings)
+	if java == nil {
+		own = withStoredDefaults(connector.Class, own, settings)
+	}
 	own = append(own, columnConverters(connector, settings)...)
 	defined := java.Adapt(own)
 	used := f.sift("", defined, Unmarked(settings), func(name string) verdict {

@@ -12,7 +12,7 @@ import (
 // it outlasts a reset and a deletion.
 type Edition string
 
-// The editions. A release that changes no default adds none.
+// The editions. There will be no more: later defaults are stored as values.
 const (
 	Edition03 Edition = "0.3"
 	Edition04 Edition = "0.4"
@@ -23,35 +23,44 @@ const (
 // Releases 0.4.0 and 0.5.0 only test whether these keys exist, so Edition03 needs its own key.
 const editionField, firstEditionField = "edition", "first_edition"
 
+const defaultsField = "defaults"
+
 func editionKey(field, connector string) string {
 	key, _ := json.Marshal(map[string]string{field: connector}) // strings cannot fail
 	return string(key)
 }
 
-// EditionRecords returns the records that store a connector's edition. They must be committed no
-// later than any change of its offsets, from which an edition is otherwise inferred.
-func (o *Offsets) EditionRecords(connector string, e Edition) []*kgo.Record {
-	key := editionKey(editionField, connector)
-	if e == Edition03 {
-		return []*kgo.Record{o.rawRecord(editionKey(firstEditionField, connector), []byte("1")), o.rawRecord(key, nil)}
-	}
-	return []*kgo.Record{o.rawRecord(key, []byte(strconv.Quote(string(e))))}
+// FirstEditionRecords returns the records that give a connector [Edition03].
+func (o *Offsets) FirstEditionRecords(connector string) []*kgo.Record {
+	return []*kgo.Record{o.rawRecord(editionKey(firstEditionField, connector), []byte("1")),
+		o.rawRecord(editionKey(editionField, connector), nil)}
 }
 
-// StoreEdition commits a connector's edition, with the transactional ID of its first task.
-func (o *Offsets) StoreEdition(ctx context.Context, connector string, e Edition) error {
+// EditionRecords returns the records that store a later edition, and a JSON object of defaults
+// unless that is empty. The defaults come first, so a reader that sees the edition has them too.
+func (o *Offsets) EditionRecords(connector string, e Edition, defaults string) (all []*kgo.Record) {
+	if defaults != "" {
+		all = append(all, o.rawRecord(editionKey(defaultsField, connector), []byte(defaults)))
+	}
+	return append(all, o.rawRecord(editionKey(editionField, connector), []byte(strconv.Quote(string(e)))))
+}
+
+// Store commits records of a connector, with the transactional ID of its first task.
+func (o *Offsets) Store(ctx context.Context, connector string, records []*kgo.Record) error {
 	producer, err := o.cluster.NewProducer(ctx, o.cluster.TransactionalID(TaskID{Connector: connector}))
 	if err != nil {
 		return err
 	}
 	defer producer.Close()
-	return producer.Write(ctx, GroupOffsets{}, o.EditionRecords(connector, e)...)
+	return producer.Write(ctx, GroupOffsets{}, records...)
 }
 
 // Origin is what the topic of offsets shows of the releases that have run a connector.
 type Origin struct {
 	// Stored is empty if no record names the edition.
 	Stored Edition
+	// Defaults is the JSON object of values that were stored at its creation, or empty.
+	Defaults string
 	// IsAfter03: a release after 0.3.0 has created the connector.
 	IsAfter03  bool
 	HasOffsets bool
@@ -77,6 +86,8 @@ func (o *Offsets) Origin(connector string) (origin Origin) {
 	if value, has := o.table.Get(editionKey(editionField, connector)); has {
 		origin.IsAfter03 = true
 		_ = json.Unmarshal(value, &origin.Stored) // both 0.4.0 and 0.5.0 write the number 2
+		defaults, _ := o.table.Get(editionKey(defaultsField, connector))
+		origin.Defaults = string(defaults)
 	} else if _, has := o.table.Get(editionKey(firstEditionField, connector)); has {
 		origin.Stored = Edition03
 	}

@@ -7,14 +7,14 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/state"
 )
 
-// EditionOf returns the edition of a stored connector, as far as this worker has read the offsets.
-func (env *Environment) EditionOf(stored map[string]string) state.Edition {
-	return env.Catalog.EditionOf(stored, env.Offsets.Origin(stored["name"]))
+// DefaultsOf returns the defaults of a stored connector, as far as the offsets are read.
+func (env *Environment) DefaultsOf(stored map[string]string) plan.Defaults {
+	return env.Catalog.DefaultsOf(stored, env.Offsets.Origin(stored["name"]))
 }
 
-// Plan returns the plan of a stored connector, with the defaults of its edition.
+// Plan returns the plan of a stored connector, with the defaults of its name.
 func (env *Environment) Plan(stored map[string]string) (*plan.Plan, error) {
-	return env.Catalog.Plan(plan.WithEdition(stored, env.EditionOf(stored)))
+	return env.Catalog.Plan(env.DefaultsOf(stored).Apply(stored))
 }
 
 // settleEdition stores an inferred edition before the task changes the offsets that show it. The
@@ -22,18 +22,19 @@ func (env *Environment) Plan(stored map[string]string) (*plan.Plan, error) {
 func (u *run) settleEdition(ctx context.Context) error {
 	offsets, name, settings := u.env.Offsets, u.id.Connector, u.connector.Settings
 	origin := offsets.Origin(name)
-	edition := u.env.Catalog.EditionOf(settings, origin)
-	kept := u.env.Catalog.DescribeEdition(plan.WithEdition(settings, edition))
-	if kept != u.env.Catalog.DescribeEdition(plan.WithEdition(settings, u.edition)) {
+	defaults := u.env.Catalog.DefaultsOf(settings, origin)
+	if !u.env.Catalog.PlanAlike(settings, defaults, u.defaults) {
 		return errReplan
 	}
-	u.ordersUnasked = plan.OrdersKeysUnasked(plan.WithEdition(settings, edition))
+	planned := defaults.Apply(settings)
+	kept := u.env.Catalog.DescribeEdition(planned)
+	u.ordersUnasked = plan.OrdersKeysUnasked(planned)
 	u.report.setDetail("edition", kept)
 	if kept != "" && !u.hasOpened && u.id.Task == 0 {
 		u.log.Info("a connector has an earlier edition", "edition", kept)
 	}
-	if edition == origin.Stored || edition == state.Edition03 { // offsets alone mean 0.3
+	if defaults.IsStored(origin) || !defaults.IsAfter03() {
 		return nil
 	}
-	return u.producer.Write(ctx, state.GroupOffsets{}, offsets.EditionRecords(name, edition)...)
+	return u.producer.Write(ctx, state.GroupOffsets{}, defaults.Records(offsets, name)...)
 }

@@ -25,8 +25,8 @@ type run struct {
 	*runner
 	plan   *plan.Plan
 	tracer *tracing.Tracer
-	// edition has given the plan its defaults.
-	edition state.Edition
+	// defaults went into the plan.
+	defaults plan.Defaults
 	// work ends stopGrace after the task is stopped, or with the run.
 	work    context.Context
 	endWork context.CancelFunc

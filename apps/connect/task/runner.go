@@ -153,9 +153,9 @@ func (r *runner) keepRunning() {
 
 // runOnce runs the task until it fails, is stopped or has finished. Its error has no secret.
 func (r *runner) runOnce() (hasWorked bool, err error) {
-	edition := r.env.EditionOf(r.connector.Settings)
+	defaults := r.env.DefaultsOf(r.connector.Settings)
 	// Secrets can have changed since the last plan.
-	p, err := r.env.Catalog.Plan(plan.WithEdition(r.connector.Settings, edition))
+	p, err := r.env.Catalog.Plan(defaults.Apply(r.connector.Settings))
 	if err != nil {
 		return false, err
 	}
@@ -163,7 +163,7 @@ func (r *runner) runOnce() (hasWorked bool, err error) {
 		return false, fmt.Errorf("this worker would run %d tasks instead of %d: store the connector's settings again", p.Tasks, r.connector.Tasks)
 	}
 	run := newRun(r, p)
-	run.edition = edition
+	run.defaults = defaults
 	err = Guard(func() error {
 		if plan.IsSink(p.Connector) {
 			return runSink(run)

@@ -3,6 +3,7 @@ package transform
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -95,7 +96,10 @@ func extractField() []*class {
 		{Name: "field", IsRequired: true, Doc: "The field that replaces the whole."},
 		{Name: "field.syntax.version", Default: "V1", Choices: []string{"V1", "V2"},
 			Doc: "With V2, dots lead into nested fields, and backticks enclose a name with dots."},
+		{Name: "missing.field", Default: "null", Choices: []string{"null", "fail"},
+			Doc: "What a record without a schema gets if it lacks the field. A null value is a tombstone."},
 	}, func(u connect.Use) (_ edit, err error) {
+		needsField := u.Config.Text("missing.field") == "fail"
 		path := []string{trimmed(u.Config, "field")}
 		if u.Config.Text("field.syntax.version") == "V2" {
 			path, err = parsePath(path[0])
@@ -103,6 +107,9 @@ func extractField() []*class {
 		schemas := newMemo(func(s *connect.Schema) (*connect.Schema, error) { return optional(s), nil })
 		return func(_ *connect.Record, d connect.Data) (_ connect.Data, err error) {
 			for _, step := range path {
+				if needsField && lacksEntry(d, step) {
+					return d, fmt.Errorf("%w; with missing.field=null the result is null", errUnknownField(step))
+				}
 				d, err = fieldOf(d, step)
 				if err != nil {
 					return d, err
@@ -114,6 +121,15 @@ func extractField() []*class {
 			return d, err
 		}, err
 	})
+}
+
+// lacksEntry reports whether data is a map without a name. An entry that is null counts as present.
+func lacksEntry(d connect.Data, name string) bool {
+	if _, isMap := d.Value.(connect.Map); !isMap {
+		return false
+	}
+	_, has := d.Field(name)
+	return !has
 }
 
 // parsePath splits a path of KIP-821. In backticks, "\`" beside a dot is a backtick of the name.

@@ -16,6 +16,9 @@ const Release040 = 4
 // Release050 is the level of release 0.5.0.
 const Release050 = 5
 
+// Release060 is the level of release 0.6.0.
+const Release060 = 6
+
 // IsBelow reports whether a cluster has a lower level than the wanted one. Kafka has no level, so
 // the result is false there.
 func IsBelow(ctx context.Context, to kmsg.Requestor, wanted int16) (bool, error) {

@@ -15,21 +15,21 @@ import (
 // levelTimeout limits the request for the feature level.
 const levelTimeout = 15 * time.Second
 
-// withEdition returns settings as they are stored, and the edition of their name. stored are its
-// present settings, if it has any. The caller stores the edition before a task starts.
-func withEdition(ctx context.Context, env *task.Environment, settings, stored map[string]string) (
-	map[string]string, state.Edition, error,
+// withDefaults returns settings as they are stored, and the defaults of their name. stored are its
+// present settings, if it has any. The caller stores the defaults before a task starts.
+func withDefaults(ctx context.Context, env *task.Environment, settings, stored map[string]string) (
+	map[string]string, plan.Defaults, error,
 ) {
 	origin, err := readOrigin(ctx, env, settings["name"], stored)
-	edition := env.Catalog.EditionOf(stored, origin)
-	if err == nil && edition == "" {
-		edition, err = editionOfLevel(ctx, env)
+	defaults := env.Catalog.DefaultsOf(stored, origin)
+	if err == nil && defaults == (plan.Defaults{}) {
+		defaults, err = newDefaults(ctx, env)
 	}
 	settings = plan.Unmarked(settings)
-	if edition != state.Edition03 {
+	if defaults.IsAfter03() {
 		settings = env.Catalog.Mark(settings)
 	}
-	return settings, edition, err
+	return settings, defaults, err
 }
 
 // readOrigin waits for the end of the offsets only if a stale origin could be stored for good. A
@@ -44,7 +44,7 @@ func readOrigin(ctx context.Context, env *task.Environment, name string, stored 
 	if o.IsLoaded() && stored == nil { // another worker may just have deleted the name
 		syncBriefly(ctx, o)
 	}
-	if origin := o.Origin(name); o.IsLoaded() && env.Catalog.EditionOf(stored, origin) != state.Edition03 {
+	if origin := o.Origin(name); o.IsLoaded() && env.Catalog.DefaultsOf(stored, origin).IsAfter03() {
 		return origin, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*state.TransactionTimeout)
@@ -60,20 +60,12 @@ func syncBriefly(ctx context.Context, o *state.Offsets) {
 	_ = o.Sync(ctx)
 }
 
-// editionOfLevel returns the edition of a new connector, so that a rollback changes no default.
-func editionOfLevel(ctx context.Context, env *task.Environment) (state.Edition, error) {
+// newDefaults returns the defaults of a new connector.
+func newDefaults(ctx context.Context, env *task.Environment) (plan.Defaults, error) {
 	ctx, cancel := context.WithTimeout(ctx, levelTimeout)
 	defer cancel()
-	if isHeld, err := level.IsBelow(ctx, env.Cluster.Kafka, level.Release050+1); !isHeld {
-		return state.Edition06, err
-	}
-	if isHeld, err := level.IsBelow(ctx, env.Cluster.Kafka, level.Release040+1); !isHeld {
-		return state.Edition05, err
-	}
-	if isHeld, err := level.IsBelow(ctx, env.Cluster.Kafka, level.Release040); !isHeld {
-		return state.Edition04, err
-	}
-	return state.Edition03, nil
+	featureLevel, err := level.Of(ctx, env.Cluster.Kafka)
+	return plan.DefaultsAt(featureLevel), err
 }
 
 // checkHold refuses a change to behavior=java, which no worker could continue after a rollback.
@@ -81,7 +73,7 @@ func checkHold(ctx context.Context, env *task.Environment, settings, stored map[
 	if !plan.AsksForJava(settings) || plan.AsksForJava(stored) || plan.IsMarked(stored) {
 		return nil
 	}
-	if edition, err := editionOfLevel(ctx, env); edition != state.Edition03 {
+	if defaults, err := newDefaults(ctx, env); defaults.IsAfter03() {
 		return err
 	}
 	return Problems{{Setting: "behavior",
@@ -91,7 +83,7 @@ func checkHold(ctx context.Context, env *task.Environment, settings, stored map[
 // keptEdition returns the records by which a name keeps its edition without its present settings
 // and offsets.
 func keptEdition(ctx context.Context, env *task.Environment, name string, c *state.Connector) ([]*kgo.Record, error) {
-	if env.EditionOf(c.Settings) == env.Offsets.Origin(name).Stored {
+	if env.DefaultsOf(c.Settings).IsStored(env.Offsets.Origin(name)) {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*state.TransactionTimeout)
@@ -99,7 +91,7 @@ func keptEdition(ctx context.Context, env *task.Environment, name string, c *sta
 	if err := env.Offsets.Sync(ctx); err != nil {
 		return nil, err
 	}
-	return env.Offsets.EditionRecords(name, env.EditionOf(c.Settings)), nil
+	return env.DefaultsOf(c.Settings).Records(env.Offsets, name), nil
 }
 
 // awaitKeptEdition waits until no open transaction hides those records from the workers.
@@ -116,5 +108,5 @@ func (w *Worker) Behavior(name string) string {
 	if !exists {
 		return ""
 	}
-	return w.env.Catalog.DescribeBehavior(plan.WithEdition(c.Settings, w.env.EditionOf(c.Settings)))
+	return w.env.Catalog.DescribeBehavior(w.env.DefaultsOf(c.Settings).Apply(c.Settings))
 }

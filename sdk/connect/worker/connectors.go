@@ -160,8 +160,8 @@ func (w *Worker) store(ctx context.Context, name string, edit func(*state.Connec
 			}
 			return change, nil
 		})
-		if err == nil && !exists && plan.IsMarked(next.Settings) {
-			syncBriefly(ctx, w.env.Offsets) // Behavior needs the new edition
+		if err == nil && !exists {
+			syncBriefly(ctx, w.env.Offsets) // Behavior and the next change need the new defaults
 		}
 		if !errors.Is(err, errOvertaken) {
 			return w.info(name, next), !exists, err
@@ -175,35 +175,35 @@ func (w *Worker) complete(ctx context.Context, name string, c *state.Connector, 
 	if given, isNamed := c.Settings["name"]; isNamed && given != name {
 		return change, Problems{{Setting: "name", Message: fmt.Sprintf("it is %.200q, but the request is for %.200q", given, name)}}
 	}
-	var edition state.Edition
-	c.Settings, edition, err = w.prepare(ctx, named(name, c.Settings), stored)
+	var defaults plan.Defaults
+	c.Settings, defaults, err = w.prepare(ctx, named(name, c.Settings), stored)
 	if err != nil {
 		return change, err
 	}
-	p, err := task.Check(ctx, w.env, plan.WithEdition(c.Settings, edition))
+	p, err := task.Check(ctx, w.env, defaults.Apply(c.Settings))
 	if err != nil {
 		return change, err
 	}
 	c.Tasks = p.Tasks
 	change.Row = c
-	if edition != state.Edition03 && stored == nil {
-		change.Records = w.env.Offsets.EditionRecords(name, edition)
+	if defaults.IsAfter03() && stored == nil {
+		change.Records = defaults.Records(w.env.Offsets, name)
 	}
 	return change, nil
 }
 
-// prepare is [withEdition] for settings that can have hidden secrets.
+// prepare is [withDefaults] for settings that can have hidden secrets.
 func (w *Worker) prepare(ctx context.Context, settings, stored map[string]string) (
-	_ map[string]string, _ state.Edition, err error,
+	_ map[string]string, _ plan.Defaults, err error,
 ) {
 	settings, err = w.env.Catalog.Unhide(settings, stored)
 	if err == nil {
 		err = checkHold(ctx, w.env, settings, stored)
 	}
 	if err != nil {
-		return nil, "", err
+		return nil, plan.Defaults{}, err
 	}
-	return withEdition(ctx, w.env, settings, stored)
+	return withDefaults(ctx, w.env, settings, stored)
 }
 
 func named(name string, settings map[string]string) map[string]string {

@@ -63,31 +63,31 @@ func Run(ctx context.Context, o Options, connectors ...map[string]string) (*Fore
 	return f, nil
 }
 
-// addAll checks the connectors. If all are valid, it stores the editions that are missing.
+// addAll checks the connectors. If all are valid, it stores the defaults that are missing.
 func (f *Foreground) addAll(ctx context.Context, connectors []map[string]string) error {
 	if err := f.endKilledTasks(ctx, connectors); err != nil {
 		return err
 	}
 	var errs []error
-	added := map[string]state.Edition{}
+	added := map[string]plan.Defaults{}
 	for _, given := range connectors {
 		name := given["name"]
-		settings, edition, err := withEdition(ctx, f.env, given, nil)
+		settings, defaults, err := withDefaults(ctx, f.env, given, nil)
 		if err != nil {
 			return err
 		}
-		if err := f.add(ctx, settings, edition); err != nil {
+		if err := f.add(ctx, settings, defaults); err != nil {
 			errs = append(errs, fmt.Errorf("connector %.200s:\n%w", name, err))
 		}
-		if edition != state.Edition03 && edition != f.env.Offsets.Origin(name).Stored {
-			added[name] = edition
+		if defaults.IsAfter03() && !defaults.IsStored(f.env.Offsets.Origin(name)) {
+			added[name] = defaults
 		}
 	}
 	if len(errs) > 0 {
 		return errors.Join(errs...)
 	}
-	for name, edition := range added {
-		errs = append(errs, f.env.Offsets.StoreEdition(ctx, name, edition))
+	for name, defaults := range added {
+		errs = append(errs, f.env.Offsets.Store(ctx, name, defaults.Records(f.env.Offsets, name)))
 	}
 	return errors.Join(errs...)
 }
@@ -106,8 +106,8 @@ func (f *Foreground) endKilledTasks(ctx context.Context, connectors []map[string
 	return nil
 }
 
-func (f *Foreground) add(ctx context.Context, settings map[string]string, edition state.Edition) error {
-	planned := plan.WithEdition(settings, edition)
+func (f *Foreground) add(ctx context.Context, settings map[string]string, defaults plan.Defaults) error {
+	planned := defaults.Apply(settings)
 	p, err := task.CheckDespiteOutage(foreground.Starting(ctx), f.env, planned)
 	if err != nil {
 		return err

@@ -27,9 +27,9 @@ func (w *Worker) Review(ctx context.Context, settings map[string]string) Review 
 // review returns a plan too, unless there are problems.
 func (w *Worker) review(ctx context.Context, settings map[string]string) (p *plan.Plan, _ Review) {
 	stored, _ := w.configs.Get(settings["name"])
-	settings, edition, err := w.prepare(ctx, settings, stored.Settings)
+	settings, defaults, err := w.prepare(ctx, settings, stored.Settings)
 	if err == nil {
-		settings = plan.WithEdition(settings, edition)
+		settings = defaults.Apply(settings)
 		p, err = task.Check(ctx, w.env, settings)
 	}
 	if err == nil {

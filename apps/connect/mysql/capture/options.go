@@ -54,7 +54,16 @@ func newOptions(t *connect.Task) (*options, error) {
 	if !o.filtersRows { // an invalid list then only fails to help a failover
 		clear(errs[4:])
 	}
-	return o, errors.Join(errs[:]...)
+	return o, errors.Join(errors.Join(errs[:]...), o.checkQuery(c))
+}
+
+// checkQuery refuses statements in events if they would show the values of masked columns.
+func (o *options) checkQuery(c connect.Config) error {
+	if !o.includesQuery || c.Bool("include.query.with.masks") || o.Options == nil || !o.HasMasks() {
+		return nil
+	}
+	return connect.Invalid("include.query", "statements have the values of masked columns: "+
+		"remove it, or accept that with include.query.with.masks=true")
 }
 
 func parsePatterns(c connect.Config, setting string) (core.Patterns, error) {

@@ -70,6 +70,8 @@ func snapshotSettings() []connect.Setting {
 		{Name: allowedSetting,
 			Doc: "Expressions for each SCHEMA.TABLE.COLUMN to sync although it resembles an excluded or masked column."},
 		core.Toggle("stream.new.tables", "false", "Whether new tables are streamed from their creation on, where the publication allows it."),
+		core.Toggle("publication.all.inserts", "false",
+			"Whether a superuser's first start also publishes the inserts of all tables, for stream.new.tables."),
 	}
 }
 

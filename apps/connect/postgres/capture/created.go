@@ -21,8 +21,9 @@ func (s *tableState) streamsNewTables() bool {
 }
 
 func (o *options) wantsAllInserts(p *publication) bool {
-	return p.isOurs && o.behavior.publishesAllInserts && o.Bool("stream.new.tables") &&
-		o.Text("publication.autocreate.mode") == "all_tables" && o.Text("snapshot.mode") != "initial_only"
+	isImplied := o.behavior.publishesAllInserts && o.Text("publication.autocreate.mode") == "all_tables"
+	isAsked := isImplied || o.Bool("publication.all.inserts")
+	return isAsked && o.manages(p) && o.Bool("stream.new.tables") && o.Text("snapshot.mode") != "initial_only"
 }
 
 // createAllInserts creates that publication if the user may. It does so only before the others,

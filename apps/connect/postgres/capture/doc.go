@@ -111,14 +111,14 @@
 //
 // # New tables
 //
-// Under Debezium's class name, the publication decides on the changes that a table gets before the
+// With stream.new.tables, the publication decides on the changes that a table gets before the
 // connector has seen it:
 //
 //   - The user's publication: They are streamed from when it covers the table. If the connector saw
 //     the table unpublished, the last case applies.
-//   - The connector's, with all_tables and a superuser at its first start: Inserts are streamed
-//     through the publication NAME_all. An update or delete follows if the row has changed since,
-//     so outboxes and copies are complete.
+//   - The connector's, with Debezium's all_tables or publication.all.inserts, and a superuser at
+//     its first start: Inserts are streamed through the publication NAME_all. An update or delete
+//     follows if the row has changed since, so outboxes and copies are complete.
 //   - The connector's, otherwise: No events, but a snapshot if snapshot.mode applies. A table that
 //     is dropped by then goes unnoticed.
 //

@@ -63,6 +63,20 @@ func testNewTablesFromTheirFirstRow(r *rig) {
 	r.expectOnly(created("outbox", 8))
 }
 
+func testLateOutboxUnderTheShortName(r *rig) {
+	r.exec("CREATE TABLE unlisted" + keyed)
+	r.start("table.include.list=.*outbox", "stream.new.tables=true", "publication.all.inserts=true",
+		"tombstones.on.delete=false")
+	r.drain()
+	r.exec("CREATE TABLE outbox" + keyed + "; INSERT INTO outbox VALUES (1); DELETE FROM outbox")
+	r.expectOnly(created("outbox", 1), deleted("outbox", 1))
+	r.whileStopped("CREATE SCHEMA s; CREATE TABLE s.outbox"+keyed+"; INSERT INTO s.outbox VALUES (2), (3)",
+		"DELETE FROM s.outbox WHERE id = 2; INSERT INTO unlisted VALUES (4)")
+	r.expectOnly(created("shop.s.outbox", 2), created("shop.s.outbox", 3), deleted("shop.s.outbox", 2))
+	r.whileStopped("INSERT INTO outbox VALUES (5)")
+	r.expectOnly(created("outbox", 5))
+}
+
 func testNewTablesWithoutSuperuser(r *rig) {
 	r.exec("CREATE ROLE plain LOGIN REPLICATION; GRANT CREATE ON DATABASE unprivileged TO plain")
 	r.startDebezium("database.user=plain")
