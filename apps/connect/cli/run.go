@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/apps/connect/definition"
+	"github.com/troupe-broker/troupe/apps/connect/foreground"
 	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/format/when"
@@ -97,6 +98,9 @@ func loadRunning(c *cobra.Command, paths []string) (all []map[string]string, err
 	for _, connector := range connectors {
 		if connector.State != "" && connector.State != worker.Running {
 			err = errors.Join(err, fmt.Errorf("%s: the connector is to be %.40s, which takes a worker", connector.Place, connector.State))
+		}
+		if connector.IsUnnamed {
+			connector.Settings[foreground.UnnamedMark] = "true"
 		}
 		all = append(all, connector.Settings)
 	}

@@ -41,6 +41,8 @@ type Connector struct {
 	State string
 	// Place is the file's name, with a line if the file has several connectors.
 	Place string
+	// IsUnnamed is set if the name is only that of the file.
+	IsUnnamed bool
 
 	line int
 }
@@ -81,6 +83,7 @@ func loadFile(path string, stdin io.Reader) ([]Connector, error) {
 		if len(all) > 1 {
 			c.Place += fmt.Sprintf(", line %d", c.line)
 		} else {
+			c.IsUnnamed = c.Name == ""
 			c.Name = cmp.Or(c.Name, baseName(path))
 		}
 		if c.Name == "" {

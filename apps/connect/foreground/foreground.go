@@ -4,6 +4,9 @@ package foreground
 
 import "context"
 
+// UnnamedMark is among the settings of a connector whose name is only that of its file.
+const UnnamedMark = "__troupe.unnamed"
+
 type key struct{}
 
 // Starting returns the context for such a check.

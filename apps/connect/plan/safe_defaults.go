@@ -28,8 +28,8 @@ func encodedSafeDefaults() string {
 	return string(encoded)
 }
 
-// storedDefaults returns those of a name's stored defaults that suit its settings. A sync fixes its
-// own values.
+// storedDefaults returns the stored defaults that suit a name's settings. A sync fixes its own
+// values.
 func storedDefaults(settings map[string]string) (all map[string]string) {
 	is := func(name, value string) bool { return strings.EqualFold(strings.TrimSpace(settings[name]), value) }
 	if json.Unmarshal([]byte(settings[storedMark]), &all) != nil || is("table.sync", "true") {

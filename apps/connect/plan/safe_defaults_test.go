@@ -18,13 +18,15 @@ func TestStoredDefaultsSuitTheConnector(t *testing.T) {
 	capture.Settings = connect.Ignored("snapshot.altered.tables", "table.sync")
 	names := []string{"strict.masks", "snapshot.added.defaults", "publication.all.inserts"}
 	for _, name := range names {
-		capture.Settings = append(capture.Settings, connect.Setting{Name: name, Kind: connect.Boolean, Default: "false"})
+		toggle := connect.Setting{Name: name, Kind: connect.Boolean, Default: "false"}
+		capture.Settings = append(capture.Settings, toggle)
 	}
 	catalog.Connectors[0].Settings = capture.Settings
 	catalog.Connectors = append(catalog.Connectors, &capture)
 	catalog.Transforms = []*connect.Class[connect.Transform]{{Name: "EventRouter",
 		New: func(connect.Use) (connect.Transform, error) { return nil, nil }}}
-	earlier := catalog.DefaultsOf(nil, state.Origin{Stored: "0.6", IsAfter03: true, Defaults: `{"strict.masks":"true"}`})
+	earlier := catalog.DefaultsOf(nil, state.Origin{Stored: "0.6", IsAfter03: true,
+		Defaults: `{"strict.masks":"true"}`})
 	for _, c := range []struct {
 		defaults       Defaults
 		settings, want string

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/troupe-broker/troupe/apps/connect/foreground"
 	"github.com/troupe-broker/troupe/apps/connect/plan"
 	"github.com/troupe-broker/troupe/apps/connect/state"
@@ -69,25 +71,34 @@ func (f *Foreground) addAll(ctx context.Context, connectors []map[string]string)
 		return err
 	}
 	var errs []error
-	added := map[string]plan.Defaults{}
+	added := map[string][]*kgo.Record{}
 	for _, given := range connectors {
+		given, isUnnamed := cutUnnamedMark(given)
 		name := given["name"]
 		settings, defaults, err := withDefaults(ctx, f.env, given, nil)
 		if err != nil {
 			return err
 		}
-		if err := f.add(ctx, settings, defaults); err != nil {
+		if isUnnamed {
+			added[name], err = f.followUnnamed(ctx, given, connectors)
+		}
+		if err == nil {
+			err = f.add(ctx, settings, defaults)
+		}
+		if err != nil {
 			errs = append(errs, fmt.Errorf("connector %.200s:\n%w", name, err))
 		}
 		if defaults.IsAfter03() && !defaults.IsStored(f.env.Offsets.Origin(name)) {
-			added[name] = defaults
+			added[name] = append(added[name], defaults.Records(f.env.Offsets, name)...)
 		}
 	}
 	if len(errs) > 0 {
 		return errors.Join(errs...)
 	}
-	for name, defaults := range added {
-		errs = append(errs, f.env.Offsets.Store(ctx, name, defaults.Records(f.env.Offsets, name)))
+	for name, records := range added {
+		if len(records) > 0 {
+			errs = append(errs, f.env.Offsets.Store(ctx, name, records))
+		}
 	}
 	return errors.Join(errs...)
 }

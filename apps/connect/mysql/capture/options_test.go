@@ -25,7 +25,8 @@ func TestStatementsDoNotBypassMasks(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err = newOptions(&connect.Task{Config: config})
-		if isRefused != (err != nil) || isRefused && !strings.Contains(err.Error(), "masked columns") {
+		namesCause := err != nil && strings.Contains(err.Error(), "masked columns")
+		if isRefused != (err != nil) || isRefused != namesCause {
 			t.Errorf("%s: %v", settings, err)
 		}
 	}

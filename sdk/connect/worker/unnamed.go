@@ -1,0 +1,46 @@
+package worker
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/apps/connect/foreground"
+	"github.com/troupe-broker/troupe/internal/client/level"
+)
+
+// followUnnamed refuses a connector whose file has no name and was renamed, since it would start
+// again without its offsets. Otherwise it returns the records by which a later run can tell.
+func (f *Foreground) followUnnamed(ctx context.Context, settings map[string]string, all []map[string]string) (
+	[]*kgo.Record, error,
+) {
+	offsets, name := f.env.Offsets, settings["name"]
+	content := maps.Clone(f.env.Catalog.Hide(settings))
+	delete(content, "name")
+	last := offsets.LastName(content)
+	runsToo := slices.ContainsFunc(all, func(other map[string]string) bool { return other["name"] == last })
+	if runsToo {
+		return nil, nil
+	}
+	if last != "" && !offsets.Origin(name).HasOffsets && offsets.Origin(last).HasOffsets {
+		return nil, Problems{{Setting: "name", Message: fmt.Sprintf("it is missing, and a file with these settings has "+
+			"run as %.200s: add name=%.200s to continue at its offsets, or name=%.200s to start without them",
+			last, last, name)}}
+	}
+	ctx, cancel := context.WithTimeout(ctx, levelTimeout)
+	defer cancel()
+	if isHeld, err := level.IsBelow(ctx, f.env.Cluster.Kafka, level.Release060+1); isHeld || err != nil {
+		return nil, err
+	}
+	return []*kgo.Record{offsets.LastNameRecord(content, name)}, nil
+}
+
+// cutUnnamedMark returns a copy of settings without the mark, and whether they had it.
+func cutUnnamedMark(settings map[string]string) (_ map[string]string, isUnnamed bool) {
+	rest := maps.Clone(settings)
+	delete(rest, foreground.UnnamedMark)
+	return rest, len(rest) < len(settings)
+}
