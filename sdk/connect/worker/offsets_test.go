@@ -51,7 +51,8 @@ func TestALongFieldOfAnOffsetIsWrittenOnce(t *testing.T) {
 				delete(exists, string(r.Key))
 			}
 		}
-		delete(exists, `{"edition":"in"}`) // it is no offset, and outlasts a reset
+		delete(exists, `{"edition":"in"}`) // these are no offsets, and outlast a reset
+		delete(exists, `{"defaults":"in"}`)
 		return written, len(exists)
 	}
 	for n := range 3 {
