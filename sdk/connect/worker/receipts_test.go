@@ -18,7 +18,7 @@ func TestAHeldLevelHoldsReceipts(t *testing.T) {
 		c := startWithVendor(t, embed.Set("feature.level.hold", level))
 		c.Put("in", "connector.class=CounterSource", "count=1", "topic=t")
 		c.AwaitValues("t", 1)
-		c.AwaitValues("troupe-connect-offsets", 3) // the defaults, the edition and the position
+		c.AwaitValues("troupe-connect-offsets", 2) // the edition and the position
 		got := slices.ContainsFunc(c.Broker.ReadAll("troupe-connect-offsets"), func(r *kgo.Record) bool {
 			return bytes.HasPrefix(r.Key, []byte(`{"receipt":`))
 		})

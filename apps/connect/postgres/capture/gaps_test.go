@@ -72,7 +72,8 @@ func testLateOutboxUnderTheShortName(r *rig) {
 	r.expectOnly(created("outbox", 1), deleted("outbox", 1))
 	r.whileStopped("CREATE SCHEMA s; CREATE TABLE s.outbox"+keyed+"; INSERT INTO s.outbox VALUES (2), (3)",
 		"DELETE FROM s.outbox WHERE id = 2; INSERT INTO unlisted VALUES (4)")
-	r.expectOnly(created("shop.s.outbox", 2), created("shop.s.outbox", 3), deleted("shop.s.outbox", 2))
+	// A correction follows the insert of its row.
+	r.expectOnly(created("shop.s.outbox", 2), deleted("shop.s.outbox", 2), created("shop.s.outbox", 3))
 	r.whileStopped("INSERT INTO outbox VALUES (5)")
 	r.expectOnly(created("outbox", 5))
 }
