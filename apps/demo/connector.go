@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/troupe-broker/troupe/apps/connect/rest"
+	"github.com/troupe-broker/troupe/apps/connect/worker/rest"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/connect/builtin"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"

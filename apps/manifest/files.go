@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/troupe-broker/troupe/apps/connect/definition"
+	"github.com/troupe-broker/troupe/apps/connect/worker/definition"
 )
 
 // bytesMax bounds all files together, with their schemas and with their aliases expanded.

@@ -12,7 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/troupe-broker/troupe/apps/connect/definition"
+	"github.com/troupe-broker/troupe/apps/connect/worker/definition"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe-broker/troupe/apps/connect/rest/client"
-	"github.com/troupe-broker/troupe/apps/connect/takeover"
+	"github.com/troupe-broker/troupe/apps/connect/worker/rest/client"
+	"github.com/troupe-broker/troupe/apps/connect/worker/takeover"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 )
 

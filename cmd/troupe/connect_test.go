@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe-broker/troupe/apps/connect/rest"
-	"github.com/troupe-broker/troupe/apps/connect/rest/client"
+	"github.com/troupe-broker/troupe/apps/connect/worker/rest"
+	"github.com/troupe-broker/troupe/apps/connect/worker/rest/client"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/apps/callers"
-	"github.com/troupe-broker/troupe/apps/connect/rest"
+	"github.com/troupe-broker/troupe/apps/connect/worker/rest"
 	"github.com/troupe-broker/troupe/apps/console"
 	"github.com/troupe-broker/troupe/apps/proxy"
 	"github.com/troupe-broker/troupe/internal/format/when"

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe-broker/troupe/apps/connect/tablecli"
-	"github.com/troupe-broker/troupe/apps/connect/tablediff"
+	"github.com/troupe-broker/troupe/apps/connect/tables/tablecli"
+	"github.com/troupe-broker/troupe/apps/connect/tables/tablediff"
 	"github.com/troupe-broker/troupe/node"
 	"github.com/troupe-broker/troupe/sdk/connect/builtin"
 )

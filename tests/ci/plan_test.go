@@ -72,13 +72,13 @@ func TestPlanKeepsItsBudgetWithTenTimesTheJobs(t *testing.T) {
 func TestTheLastChangeGetsItsJobs(t *testing.T) {
 	jobs := realJobs(t)
 	for folder, want := range map[string]string{
-		"apps/connect/mysql/capture":    "mysql/capture mysql/stream",
-		"apps/connect/postgres/capture": "postgres/capture",
-		"apps/connect/dbsink":           "mysql/sink postgres/sink",
-		"apps/connect/iceberg/delta":    "iceberg/sink pipelines/iceberg",
-		"apps/connect/objects":          "connect/objects",
-		"apps/connect/files":            "connect/files",
-		"actors/share":                  "broker/queues sim/queues",
+		"apps/connect/connectors/mysql/capture":    "mysql/capture mysql/stream",
+		"apps/connect/connectors/postgres/capture": "postgres/capture",
+		"apps/connect/database/dbsink":             "mysql/sink postgres/sink",
+		"apps/connect/connectors/iceberg/delta":    "iceberg/sink pipelines/iceberg",
+		"apps/connect/connectors/objects":          "connect/objects",
+		"apps/connect/connectors/files":            "connect/files",
+		"actors/share":                             "broker/queues sim/queues",
 	} {
 		for day := range 30 {
 			changes := [][]string{{folder + "/a.go", "docs/a.md"}, {"actors/a.go", "sdk/streams/a.go"}}

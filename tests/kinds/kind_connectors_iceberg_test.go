@@ -14,9 +14,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/apps/connect/iceberg/catalog"
-	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
-	icetable "github.com/troupe-broker/troupe/apps/connect/iceberg/table"
+	"github.com/troupe-broker/troupe/apps/connect/connectors/iceberg/catalog"
+	"github.com/troupe-broker/troupe/apps/connect/connectors/iceberg/spec"
+	icetable "github.com/troupe-broker/troupe/apps/connect/connectors/iceberg/table"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 

@@ -17,8 +17,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe-broker/troupe/apps/connect/rest"
-	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
+	"github.com/troupe-broker/troupe/apps/connect/tables/tablestatus"
+	"github.com/troupe-broker/troupe/apps/connect/worker/rest"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"

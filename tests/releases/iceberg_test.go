@@ -12,9 +12,9 @@ import (
 	"github.com/rogpeppe/go-internal/lockedfile"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/apps/connect/iceberg/catalog"
-	"github.com/troupe-broker/troupe/apps/connect/iceberg/spec"
-	"github.com/troupe-broker/troupe/apps/connect/iceberg/table"
+	"github.com/troupe-broker/troupe/apps/connect/connectors/iceberg/catalog"
+	"github.com/troupe-broker/troupe/apps/connect/connectors/iceberg/spec"
+	"github.com/troupe-broker/troupe/apps/connect/connectors/iceberg/table"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/tests/broker"
 )

@@ -12,13 +12,13 @@ var decodes = regexp.MustCompile(`^(PollFetches|PollRecords|ProcessFetchPartitio
 
 // unboundedReaders has the files that make these calls themselves, each with its reason.
 var unboundedReaders = map[string]string{
-	"apps/bench/bench.go":             "it measures a plain consumer",
-	"apps/connect/task/coverage.go":   "it fetches one batch",
-	"internal/client/fetch/picker.go": "it decodes one batch",
-	"internal/client/share/wire.go":   "it must decode the jobs that it has locked, and asks for few",
-	"sdk/admin/first_time.go":         "it decodes one batch of limited size",
-	"sdk/admin/hot_sample.go":         "it decodes one batch of limited size",
-	"sdk/chaos/requests_values.go":    "it decodes the requests of a test",
+	"apps/bench/bench.go":                  "it measures a plain consumer",
+	"apps/connect/worker/task/coverage.go": "it fetches one batch",
+	"internal/client/fetch/picker.go":      "it decodes one batch",
+	"internal/client/share/wire.go":        "it must decode the jobs that it has locked, and asks for few",
+	"sdk/admin/first_time.go":              "it decodes one batch of limited size",
+	"sdk/admin/hot_sample.go":              "it decodes one batch of limited size",
+	"sdk/chaos/requests_values.go":         "it decodes the requests of a test",
 }
 
 // TestReadersCountDecodedBytes keeps new readers from decoding a fetch of any size at once.

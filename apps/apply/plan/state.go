@@ -3,7 +3,7 @@ package plan
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/apps/connect/rest/client"
+	"github.com/troupe-broker/troupe/apps/connect/worker/rest/client"
 	"github.com/troupe-broker/troupe/apps/security"
 	"github.com/troupe-broker/troupe/internal/registry/transfer"
 )

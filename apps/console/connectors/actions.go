@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/troupe-broker/troupe/apps/connect/rest/client"
+	"github.com/troupe-broker/troupe/apps/connect/worker/rest/client"
 	"github.com/troupe-broker/troupe/apps/console/web"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe-broker/troupe/apps/connect/rest/client"
-	"github.com/troupe-broker/troupe/apps/connect/tablestatus"
+	"github.com/troupe-broker/troupe/apps/connect/tables/tablestatus"
+	"github.com/troupe-broker/troupe/apps/connect/worker/rest/client"
 	"github.com/troupe-broker/troupe/apps/console/web"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )

@@ -2,18 +2,18 @@
 package builtin
 
 import (
-	"github.com/troupe-broker/troupe/apps/connect/dbsink"
-	"github.com/troupe-broker/troupe/apps/connect/files"
-	"github.com/troupe-broker/troupe/apps/connect/iceberg"
-	mysqlcapture "github.com/troupe-broker/troupe/apps/connect/mysql/capture"
-	mysqldialect "github.com/troupe-broker/troupe/apps/connect/mysql/dialect"
-	mysqlsink "github.com/troupe-broker/troupe/apps/connect/mysql/sink"
-	"github.com/troupe-broker/troupe/apps/connect/objects"
-	"github.com/troupe-broker/troupe/apps/connect/polling"
-	"github.com/troupe-broker/troupe/apps/connect/postgres/capture"
-	"github.com/troupe-broker/troupe/apps/connect/postgres/dialect"
-	"github.com/troupe-broker/troupe/apps/connect/postgres/sink"
-	"github.com/troupe-broker/troupe/apps/connect/web"
+	"github.com/troupe-broker/troupe/apps/connect/connectors/files"
+	"github.com/troupe-broker/troupe/apps/connect/connectors/iceberg"
+	mysqlcapture "github.com/troupe-broker/troupe/apps/connect/connectors/mysql/capture"
+	mysqldialect "github.com/troupe-broker/troupe/apps/connect/connectors/mysql/dialect"
+	mysqlsink "github.com/troupe-broker/troupe/apps/connect/connectors/mysql/sink"
+	"github.com/troupe-broker/troupe/apps/connect/connectors/objects"
+	"github.com/troupe-broker/troupe/apps/connect/connectors/postgres/capture"
+	"github.com/troupe-broker/troupe/apps/connect/connectors/postgres/dialect"
+	"github.com/troupe-broker/troupe/apps/connect/connectors/postgres/sink"
+	"github.com/troupe-broker/troupe/apps/connect/connectors/web"
+	"github.com/troupe-broker/troupe/apps/connect/database/dbsink"
+	"github.com/troupe-broker/troupe/apps/connect/database/polling"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 

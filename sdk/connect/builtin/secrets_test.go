@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe-broker/troupe/apps/connect/plan"
+	"github.com/troupe-broker/troupe/apps/connect/worker/plan"
 )
 
 func TestSecretsOfIcebergAndMySQLAreHidden(t *testing.T) {

@@ -3,7 +3,7 @@ package worker
 import (
 	"slices"
 
-	"github.com/troupe-broker/troupe/apps/connect/plan"
+	"github.com/troupe-broker/troupe/apps/connect/worker/plan"
 )
 
 // Compare returns the names of the settings that [Worker.Put] would change, in order. It compares

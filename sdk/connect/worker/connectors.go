@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-broker/troupe/apps/connect/plan"
-	"github.com/troupe-broker/troupe/apps/connect/state"
-	"github.com/troupe-broker/troupe/apps/connect/task"
+	"github.com/troupe-broker/troupe/apps/connect/worker/plan"
+	"github.com/troupe-broker/troupe/apps/connect/worker/state"
+	"github.com/troupe-broker/troupe/apps/connect/worker/task"
 )
 
 // A worker's methods wrap these errors. Wrong settings are reported as [Problems].

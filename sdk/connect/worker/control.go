@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-broker/troupe/apps/connect/state"
-	"github.com/troupe-broker/troupe/apps/connect/task"
+	"github.com/troupe-broker/troupe/apps/connect/worker/state"
+	"github.com/troupe-broker/troupe/apps/connect/worker/task"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 

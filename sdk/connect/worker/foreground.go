@@ -11,10 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/apps/connect/foreground"
-	"github.com/troupe-broker/troupe/apps/connect/plan"
-	"github.com/troupe-broker/troupe/apps/connect/state"
-	"github.com/troupe-broker/troupe/apps/connect/task"
+	"github.com/troupe-broker/troupe/apps/connect/shared/foreground"
+	"github.com/troupe-broker/troupe/apps/connect/worker/plan"
+	"github.com/troupe-broker/troupe/apps/connect/worker/state"
+	"github.com/troupe-broker/troupe/apps/connect/worker/task"
 )
 
 // Foreground runs all tasks of given connectors in this process. It joins no group, and stores

@@ -16,11 +16,11 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/troupe-broker/troupe/apps/connect/convert"
-	"github.com/troupe-broker/troupe/apps/connect/plan"
-	"github.com/troupe-broker/troupe/apps/connect/state"
-	"github.com/troupe-broker/troupe/apps/connect/task"
-	"github.com/troupe-broker/troupe/apps/connect/transform"
+	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
+	"github.com/troupe-broker/troupe/apps/connect/worker/plan"
+	"github.com/troupe-broker/troupe/apps/connect/worker/state"
+	"github.com/troupe-broker/troupe/apps/connect/worker/task"
+	"github.com/troupe-broker/troupe/apps/connect/worker/transform"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )

@@ -3,7 +3,7 @@ package worker
 import (
 	"fmt"
 
-	"github.com/troupe-broker/troupe/apps/connect/plan"
+	"github.com/troupe-broker/troupe/apps/connect/worker/plan"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/troupe-broker/troupe/apps/connect/plan"
-	"github.com/troupe-broker/troupe/apps/connect/task"
+	"github.com/troupe-broker/troupe/apps/connect/worker/plan"
+	"github.com/troupe-broker/troupe/apps/connect/worker/task"
 )
 
 // Review is a worker's opinion of a connector's settings.

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/troupe-broker/troupe/apps/connect/plan"
-	"github.com/troupe-broker/troupe/apps/connect/task"
+	"github.com/troupe-broker/troupe/apps/connect/worker/plan"
+	"github.com/troupe-broker/troupe/apps/connect/worker/task"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/apps/connect/plan"
-	"github.com/troupe-broker/troupe/apps/connect/state"
-	"github.com/troupe-broker/troupe/apps/connect/task"
+	"github.com/troupe-broker/troupe/apps/connect/worker/plan"
+	"github.com/troupe-broker/troupe/apps/connect/worker/state"
+	"github.com/troupe-broker/troupe/apps/connect/worker/task"
 	"github.com/troupe-broker/troupe/internal/client/logscan"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/apps/connect/foreground"
+	"github.com/troupe-broker/troupe/apps/connect/shared/foreground"
 	"github.com/troupe-broker/troupe/internal/client/level"
 )
 

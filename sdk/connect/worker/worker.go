@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/apps/connect/member"
-	"github.com/troupe-broker/troupe/apps/connect/state"
-	"github.com/troupe-broker/troupe/apps/connect/task"
+	"github.com/troupe-broker/troupe/apps/connect/worker/member"
+	"github.com/troupe-broker/troupe/apps/connect/worker/state"
+	"github.com/troupe-broker/troupe/apps/connect/worker/task"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 

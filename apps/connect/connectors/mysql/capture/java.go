@@ -1,0 +1,97 @@
+package capture
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/values"
+	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+const (
+	mySQLClass   = "io.debezium.connector.mysql.MySqlConnector"
+	mariaDBClass = "io.debezium.connector.mariadb.MariaDbConnector"
+)
+
+// behavior lists the changes that a Java class makes to change capture, besides its settings and
+// defaults. The zero value is our own behavior.
+type behavior struct {
+	// flavor is the connector's name in events. If it is empty, the server decides.
+	flavor string
+	// acceptsFaultyTables leaves the faults of tables and keys to the status, so validation passes.
+	acceptsFaultyTables bool
+	// acceptsNullableKeys makes a unique index the key even if its columns can be null.
+	acceptsNullableKeys bool
+	// survivesHeartbeatError reports a refused heartbeat.action.query and goes on.
+	survivesHeartbeatError bool
+	// keepsFirstMark leaves the first row of a snapshot marked "first" if it also ends its table.
+	keepsFirstMark bool
+}
+
+func behaviorOf(c connect.Config) behavior {
+	if c.JavaClass() == "" {
+		return behavior{}
+	}
+	return behavior{
+		flavor:                 flavorName(c.JavaClass() == mariaDBClass),
+		acceptsFaultyTables:    true,
+		acceptsNullableKeys:    true,
+		survivesHeartbeatError: true,
+		keepsFirstMark:         true,
+	}
+}
+
+func flavorName(isMariaDB bool) string {
+	if isMariaDB {
+		return "mariadb"
+	}
+	return "mysql"
+}
+
+// debezium describes one of Debezium's connectors. It also has the names of its releases 1 and 2.
+func debezium(class string) connect.JavaClass {
+	common := slices.DeleteFunc(core.DebeziumSettings(), func(s connect.Setting) bool {
+		return connect.FindSetting(values.Settings(), s.Name) != nil
+	})
+	// These would let Debezium lose changes, or are not read by these classes.
+	harmless := connect.Ignored("event.processing.failure.handling.mode", "event.converting.failure.handling.mode",
+		"event.deserialization.failure.handling.mode", "inconsistent.schema.handling.mode", "gtid.ignore.on.recovery",
+		"gtid.new.channel.position", "snapshot.new.tables", "connector.adapter", "unavailable.value.placeholder",
+		"schema.include.list", "schema.exclude.list", "schema.whitelist", "schema.blacklist", "table.ignore.builtin")
+	return connect.JavaClass{
+		Name: class,
+		Defaults: map[string]string{
+			"include.schema.changes":  "true",
+			"enable.time.adjuster":    "true",
+			"optional.columns":        "false",
+			"snapshot.altered.tables": "false",
+			"snapshot.added.tables":   "false",
+		},
+		Settings: slices.Concat(common, harmless, connect.Refused(core.NeedsJava, "post.processors"), []connect.Setting{
+			takeoverSetting(),
+			{Name: "topic.naming.strategy", Default: "io.debezium.schema.DefaultTopicNamingStrategy",
+				Refusal: core.NeedsJava},
+			{Name: "sourceinfo.struct.maker", Default: strings.TrimSuffix(class, "Connector") + "SourceInfoStructMaker",
+				Refusal: core.NeedsJava},
+		}),
+		IsComplete:  true,
+		Differences: differences,
+		Inherit:     inherit,
+		Topics:      listTopics,
+	}
+}
+
+func differences(c connect.Config) []string {
+	all := []string{"the tables' definitions are kept in the offsets, and no schema history topic is written"}
+	if c.Bool("include.schema.changes") {
+		all = append(all, "the schema change topic has only DDL of the captured databases")
+	}
+	if c.Bool("provide.transaction.metadata") {
+		all = append(all, "a transaction without captured changes has no BEGIN and END records")
+	}
+	if c.Text("signal.data.collection") != "" {
+		all = append(all, "incremental snapshots write no watermarks, and one in progress starts again")
+	}
+	return all
+}

@@ -1,0 +1,239 @@
+package capture
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
+	"github.com/troupe-broker/troupe/apps/connect/tables/tablestatus"
+	"github.com/troupe-broker/troupe/apps/connect/tables/tablesync"
+	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// visit calls a function with a session that belongs to no task.
+func visit(ctx context.Context, t *connect.Task, use func(*database) error) error {
+	o, invalid := newOptions(t)
+	d, err := o.connect(ctx, "troupe connect")
+	if err != nil {
+		return errors.Join(invalid, err)
+	}
+	defer d.close()
+	if invalid != nil {
+		return invalid
+	}
+	return use(d)
+}
+
+func check(ctx context.Context, t *connect.Task) error {
+	return visit(ctx, t, func(d *database) error {
+		if tablesync.IsOn(t.Config) {
+			return d.checkSync(ctx)
+		}
+		p, err := d.findPublication(ctx)
+		if err != nil {
+			return err
+		}
+		s, err := d.readSlot(ctx)
+		if err != nil {
+			return err
+		}
+		l, err := d.list(ctx, p, false)
+		if err != nil {
+			return err
+		}
+		errs := slices.Concat(d.checkServer(ctx, p), d.checkMasks(ctx, l))
+		if !d.behavior.acceptsFaultyTables {
+			errs = slices.Concat(errs, d.checkTables(l), d.checkKeys(ctx, l))
+		}
+		if d.behavior.acceptsForeignReader && !strings.HasPrefix(s.application, "troupe ") {
+			s.process = 0
+		}
+		return errors.Join(append(errs, d.checkOwner(s, p), d.checkFailover(s))...)
+	})
+}
+
+func (d *database) checkServer(ctx context.Context, p *publication) (errs []error) {
+	var level string
+	var mayCreate bool
+	err := d.scan(ctx, `SELECT current_setting('wal_level'), has_database_privilege(current_database(), 'CREATE')`, nil, &level, &mayCreate)
+	if err != nil {
+		return []error{err}
+	}
+	if level != "logical" {
+		errs = append(errs, connect.Invalid("database.hostname",
+			"the server has wal_level=%s: run ALTER SYSTEM SET wal_level = logical, and restart it", level))
+	}
+	if p.isMissing && !mayCreate {
+		errs = append(errs, connect.Invalid("publication.name",
+			"the user cannot create the publication %s: grant CREATE on the database, or create it as another user", p.name))
+	}
+	r, err := d.dialReplication(ctx, "troupe connect")
+	if err != nil {
+		return append(errs, err)
+	}
+	r.close()
+	return errs
+}
+
+// checkTables names the tables that table.include.list has by name, and that cannot be captured in
+// full. Those that only match an expression appear in the status.
+func (o *options) checkTables(l *listing) (errs []error) {
+	const setting = "table.include.list"
+	include := o.Tables.Include
+	for _, t := range sorted(l.captured) {
+		if include.Names(t.String()) && !t.hasIdentity && !(o.Skips("u") && o.Skips("d")) {
+			cause := "has no primary key or replica identity: add a key"
+			if t.isDeferred {
+				cause = "has a deferrable primary key, which cannot be a replica identity: make it NOT DEFERRABLE"
+			}
+			errs = append(errs, connect.Invalid(setting, "%s %s, run ALTER TABLE %s REPLICA IDENTITY FULL, "+
+				"or capture only inserts with skipped.operations=u,d", t, cause, quote(t.schema, t.name)))
+		}
+		if t.unsentKey != "" && t.isPartitioned && !o.Skips("d") {
+			errs = append(errs, connect.Invalid(setting, "%s, and do the same for each further partition", t.unsentKey))
+		}
+	}
+	for _, t := range l.uncaptured {
+		isEmptyOnPurpose := o.Text("publication.autocreate.mode") == "no_tables"
+		if (include.Names(t.String()) || len(l.captured) == 0) && !isEmptyOnPurpose && len(errs) < 20 {
+			errs = append(errs, connect.Invalid(setting, "%s cannot be captured: %s", t, t.obstacle))
+		}
+	}
+	lacksSchemas := include != nil && !slices.ContainsFunc(include, func(p core.Pattern) bool {
+		return p.Name == "" || strings.Contains(p.Name, ".")
+	})
+	if lacksSchemas && len(l.captured)+len(l.uncaptured) == 0 {
+		errs = append(errs, connect.Invalid(setting, "the database has none of these tables: write each as SCHEMA.TABLE, such as public.orders"))
+	}
+	return errs
+}
+
+// checkMasks refuses masks that name a column which they cannot hide.
+func (d *database) checkMasks(ctx context.Context, l *listing) (errs []error) {
+	for _, t := range sorted(l.captured) {
+		if !d.HasMasks() || len(d.nextExclusions(nil, t)) == 0 {
+			continue
+		}
+		columns, err := d.readColumns(ctx, t.oid, d.Bool("snapshot.generated.columns"))
+		if err == nil {
+			_, err = d.newTable(ctx, t.oid, t.schema, t.name, columns, nil)
+		}
+		errs = append(errs, err)
+	}
+	return errs
+}
+
+// checkKeys refuses keys of message.key.columns that a delete would lack.
+func (d *database) checkKeys(ctx context.Context, l *listing) (errs []error) {
+	const setting = "message.key.columns"
+	for _, custom := range d.Keys {
+		for _, found := range sorted(l.captured) {
+			if !custom.Table.Match(found.String()) {
+				continue
+			}
+			columns, err := d.readColumns(ctx, found.oid, false)
+			if err != nil {
+				return append(errs, err)
+			}
+			t := bareTable(found.schema, found.name, columns)
+			for _, p := range custom.Columns {
+				exists := slices.ContainsFunc(columns, func(c column) bool { return p.MatchString(c.Name) })
+				if p.Name != "" && custom.Table.Names(t.String()) && !exists {
+					errs = append(errs, connect.Invalid(setting, "%s has no column %s", t, p.Name))
+				}
+			}
+			if found.hasIdentity && !t.identifies(d.keyOf(t)) && !d.Skips("d") {
+				errs = append(errs, connect.Invalid(setting, "PostgreSQL does not send this key with a delete: run ALTER TABLE %s "+
+					"REPLICA IDENTITY FULL", quote(t.Schema, t.Name)))
+			}
+		}
+	}
+	return errs
+}
+
+func inspect(ctx context.Context, t *connect.Task) (facts map[string]string, err error) {
+	err = visit(ctx, t, func(d *database) error {
+		s, err := d.readSlot(ctx)
+		state := "inactive"
+		switch {
+		case err != nil:
+			return err
+		case !s.exists:
+			facts = map[string]string{"slot": d.slot + " (missing)"}
+			return nil
+		case s.isLost:
+			state = "invalidated"
+		case s.process != 0:
+			state = "active"
+		}
+		facts = map[string]string{
+			"slot": fmt.Sprintf("%s (%s)", d.slot, state),
+			"hint": "the slot retains WAL until it is dropped: troupe connect delete " + text.Quote(t.Name) + " --purge",
+		}
+		if s.restart != 0 && s.confirmed != 0 {
+			facts[tablestatus.RetainedWAL] = text.Bytes(max(int64(s.end-s.restart), 0))
+			facts["unconfirmed WAL"] = text.Bytes(max(int64(s.end-s.confirmed), 0))
+		}
+		return d.addSideEffects(ctx, facts, s)
+	})
+	return facts, err
+}
+
+// addSideEffects adds how the connector affects the application.
+func (d *database) addSideEffects(ctx context.Context, facts map[string]string, s slot) error {
+	risks, err := d.readRisks(ctx)
+	if err != nil {
+		return err
+	}
+	if risks.isWALUnlimited {
+		facts["hint"] = "max_slot_wal_keep_size is unlimited, and " + facts["hint"]
+	}
+	var publications, earlier string
+	var isSynchronous, hasTrigger bool
+	err = d.scan(ctx, `SELECT coalesce(string_agg(pubname, ', ' ORDER BY pubname), ''),
+			EXISTS (SELECT FROM pg_stat_replication WHERE pid = $2 AND sync_state <> 'async'),
+			EXISTS (SELECT FROM pg_event_trigger WHERE evtname = $6 AND evtenabled <> 'D'),
+			(SELECT coalesce(string_agg(slot_name, ', '), '') FROM pg_replication_slots WHERE NOT active AND slot_name <> $3
+				AND $4 || slot_name || ' of ' || $5 IN (SELECT obj_description(oid, 'pg_publication') FROM pg_publication))
+		FROM pg_publication WHERE starts_with(obj_description(oid, 'pg_publication'), $1)`,
+		[]any{d.slotMark(), s.process, d.slot, markPrefix, d.owner, d.triggerName()},
+		&publications, &isSynchronous, &hasTrigger, &earlier)
+	if earlier != "" {
+		facts["earlier slots"] = earlier + ": each retains WAL until you call pg_drop_replication_slot"
+	}
+	if publications != "" {
+		facts["publications"] = publications
+	}
+	if publications != "" && !(hasTrigger && tablesync.IsOn(d.Config)) {
+		facts["while stopped"] = "if a captured table loses its primary key, PostgreSQL refuses its updates and " +
+			"deletes until the connector runs again: give it REPLICA IDENTITY FULL first"
+		if d.version >= generatedVersion {
+			facts["while stopped"] += "; it also does so if a table with FULL gets a generated column"
+		}
+	}
+	if isSynchronous || risks.takesAnyStandby {
+		facts[tablestatus.SynchronousStandby] = standbyRisk
+	}
+	return err
+}
+
+func remove(ctx context.Context, t *connect.Task) error {
+	return visit(ctx, t, func(d *database) error {
+		if tablesync.IsOn(t.Config) {
+			if _, err := d.readOwnSlot(ctx, len(d.ownPositions()) > 0); err != nil {
+				return err
+			}
+		}
+		if err := d.dropOwn(ctx); err != nil {
+			return err
+		}
+		if err := d.restoreIdentities(ctx); err != nil {
+			return err
+		}
+		return d.dropTrigger(ctx)
+	})
+}

@@ -1,0 +1,142 @@
+package capture
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
+)
+
+// column.exclude.list and masks keep secrets out of topics. So they hold for a table's partitions
+// and heirs, and for a column whose name, or whose table's, has changed.
+
+// exclusion is the name by which column.exclude.list or a mask has matched a column.
+type exclusion struct {
+	Table  string `json:"table"`
+	Column string `json:"column"`
+	Type   uint32 `json:"type"`
+}
+
+func (e exclusion) String() string { return e.Table + "." + e.Column }
+
+// exclusions has those of a table, by the column's number. It is replaced, never changed.
+type exclusions map[int]exclusion
+
+// ancestorsSQL returns the tables above the table c, as SCHEMA.TABLE.
+const ancestorsSQL = `(WITH RECURSIVE up(above) AS (SELECT inhparent FROM pg_inherits WHERE inhrelid = c.oid
+		UNION SELECT inhparent FROM up JOIN pg_inherits ON inhrelid = above)
+	SELECT array_agg((SELECT nspname || '.' || relname FROM pg_class a JOIN pg_namespace s ON s.oid = a.relnamespace WHERE a.oid = above))
+	FROM up)`
+
+// inForce returns the exclusions whose names the list still has.
+func (o *options) inForce(old exclusions) exclusions {
+	all := exclusions{}
+	for number, e := range old {
+		if o.Protected.Match(e.String()) {
+			all[number] = e
+		}
+	}
+	return all
+}
+
+// nextExclusions adds the columns that the list matches now to earlier ones.
+func (o *options) nextExclusions(old exclusions, t *listed) exclusions {
+	if o.Protected == nil {
+		return nil
+	}
+	next := o.inForce(old)
+	for i, a := range t.attributes {
+		if a.Name == "" && o.Bool("snapshot.generated.columns") {
+			a.Name = a.Generated
+		}
+		for _, table := range t.names {
+			e := exclusion{table, a.Name, a.Type}
+			if _, isKnown := next[i+1]; a.Name != "" && (o.Columns.Exclude.Match(e.String()) ||
+				(!isKnown && o.Protected.Match(e.String()))) {
+				next[i+1] = e
+			}
+		}
+	}
+	return next
+}
+
+// unmatchedExclusions returns the entries of column.exclude.list and of masks that match no column.
+func (o *options) unmatchedExclusions(tables map[uint32]*listed) (entries []string) {
+	rest := slices.Clone(o.Protected)
+	for _, t := range tables {
+		rest = slices.DeleteFunc(rest, func(p core.Pattern) bool {
+			return slices.ContainsFunc(t.attributes, func(a attribute) bool { return p.MatchString(t.String() + "." + a.Name + a.Generated) })
+		})
+	}
+	for _, p := range rest {
+		entries = append(entries, p.Source)
+	}
+	return entries
+}
+
+// reportRenamedExclusions names the columns that only an earlier name excludes.
+func (s *tableState) reportRenamedExclusions(l *listing) {
+	if s.options.Columns.Exclude == nil {
+		return
+	}
+	var names []string
+	for oid, t := range l.captured {
+		for i, a := range t.attributes {
+			if e, has := s.at.Layouts[oid].Excluded[i+1]; has && a.Name != "" &&
+				s.options.Columns.Exclude.Match(e.String()) && s.options.AllowsColumn(t.names, a.Name) {
+				names = append(names, t.String()+"."+a.Name+" (was "+e.String()+")")
+			}
+		}
+	}
+	slices.Sort(names)
+	if text := core.Abridge(names, ": put the new name in column.exclude.list, or take the old one out"); text != s.renamedExclusions {
+		s.renamedExclusions = text
+		s.task.Report("still excluded", text)
+	}
+}
+
+// chooseFields sets the columns that a table's events have, and their masks.
+//
+// The stream names columns as they were called then. If the catalog lacks such a name, it may be a
+// passing one of an excluded column with the same type, unless that is among the others.
+func (d *database) chooseFields(ctx context.Context, t *table, known exclusions) (err error) {
+	var names []string
+	if d.Columns.Include != nil || d.Protected != nil {
+		err = d.scan(ctx, "SELECT "+ancestorsSQL+" FROM (SELECT $1::oid AS oid) c", []any{t.oid}, &names)
+	}
+	names = append(names, t.String())
+	known = d.inForce(known)
+	unmatched, fullNames := maps.Clone(known), make([][]string, len(t.columns))
+	for i, c := range t.columns {
+		isAllowed := d.AllowsColumn(names, c.Name)
+		for _, table := range names {
+			fullNames[i] = append(fullNames[i], table+"."+c.Name)
+		}
+		for number, e := range known {
+			if number == c.number || e.Column == c.Name {
+				isAllowed = isAllowed && !d.Columns.Exclude.Match(e.String())
+				fullNames[i] = append(fullNames[i], e.String())
+			}
+			if number == c.number || (c.number == 0 && e.Column == c.Name) {
+				delete(unmatched, number)
+			}
+		}
+		if isAllowed && c.Codec.IsOmitted {
+			t.Findings = append(t.Findings, core.Finding{Detail: core.UnknownTypes, Subject: t.String() + "." + c.Name})
+		} else if isAllowed {
+			t.allowed = append(t.allowed, i)
+		}
+	}
+	t.Fields = slices.Clone(t.allowed)
+	for _, e := range unmatched {
+		t.Fields = slices.DeleteFunc(t.Fields, func(i int) bool {
+			return t.columns[i].number == 0 && t.columns[i].typeOID == e.Type
+		})
+	}
+	for _, i := range t.Fields {
+		err = cmp.Or(err, d.ApplyMask(&t.Table, i, fullNames[i]))
+	}
+	return err
+}

@@ -1,0 +1,313 @@
+package capture
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pglogrepl"
+
+	"github.com/troupe-broker/troupe/apps/connect/connectors/postgres"
+	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
+	"github.com/troupe-broker/troupe/apps/connect/tables/tablesync"
+)
+
+// catalogTable is a table or partition as one statement has seen it.
+type catalogTable struct {
+	syncPart
+	Schema, Name string
+	// Kind and Identity are relkind and relreplident.
+	Kind, Identity string
+	// HasIdentityIndex is set if an index serves as the replica identity.
+	HasIdentityIndex bool
+	// Identifiers has the indexes that could serve so.
+	Identifiers []identifier
+	// Parent is the table of which it is a partition, or 0.
+	Parent uint32
+	// Above names the tables that it inherits from.
+	Above   []string
+	Columns []syncColumn
+	Key     syncKey
+
+	IsLogged, IsOwned, IsReadable, HidesRows bool
+	// IsLimited is set if the publication has a row filter or a column list for it.
+	IsLimited bool
+	// HasColumnList is set if its identity is FULL, and any publication has a column list for it.
+	HasColumnList bool
+	// HasHeirs is set if tables other than partitions inherit from it.
+	HasHeirs bool
+
+	// text has all of the above, for comparisons.
+	text       string
+	partitions []*catalogTable
+}
+
+// identifier is a unique index without nulls that is checked at once.
+type identifier struct {
+	OID       uint32
+	Name      string
+	IsPrimary bool
+}
+
+// syncPart has the facts of a table or partition that change if rows may have come or gone unseen.
+type syncPart struct {
+	OID  uint32 `json:"oid"`
+	File uint32 `json:"file,omitempty"`
+	// Link is the transaction that has attached it.
+	Link string `json:"link,omitempty"`
+	// Member is the OID of its entry in the publication, or 0.
+	Member uint32 `json:"member,omitempty"`
+}
+
+// syncKey is the primary key, or else the oldest unique index without nulls. If the replica
+// identity is another index, a key within its columns comes first, since deletes have only those.
+type syncKey struct {
+	keyIndex
+	// Columns has their numbers, and is nil without a key.
+	Columns    []int `json:"columns,omitempty"`
+	IsPrimary  bool  `json:"primary,omitempty"`
+	IsDeferred bool  `json:"deferred,omitempty"`
+}
+
+// syncColumn is a row of pg_attribute. Dropped columns keep their places.
+type syncColumn struct {
+	Name     string `json:"name,omitempty"`
+	Type     uint32 `json:"type,omitempty"`
+	Modifier int32  `json:"modifier"`
+	// Length is attlen, which only a rewrite changes.
+	Length int `json:"length"`
+	// Cast names its type without any domain.
+	Cast string `json:"cast,omitempty"`
+	// Version is the transaction that has altered it last.
+	Version   string `json:"version"`
+	Generated string `json:"generated,omitempty"`
+	IsDropped bool   `json:"dropped,omitempty"`
+	// Missing is an array with the value of the rows that are older than the column, or empty.
+	Missing string `json:"missing,omitempty"`
+	// Labels has the version of each enum label within its type, oldest first.
+	Labels string `json:"labels,omitempty"`
+	// Fields is a hash of the composite types within its type.
+	Fields string `json:"fields,omitempty"`
+
+	// Altered is a place in the log after its latest change within a generation, or 0.
+	Altered pglogrepl.LSN `json:"altered,omitempty"`
+	// Added is a place in the log after its creation within a generation, or 0.
+	Added pglogrepl.LSN `json:"added,omitempty"`
+}
+
+// innerTypesSQL describes the types within the type of the column a. A multirange depends on its
+// range, as an array does on its item, a domain on its base and a range on its subtype.
+const innerTypesSQL = `WITH RECURSIVE within(kind) AS (SELECT a.atttypid WHERE a.atttypid >= 16384
+		UNION SELECT part FROM within, LATERAL (
+			SELECT refobjid FROM pg_depend WHERE classid = 'pg_type'::regclass AND objid = kind AND refclassid = classid
+			UNION ALL SELECT f.atttypid FROM pg_type t JOIN pg_attribute f ON f.attrelid = typrelid WHERE t.oid = kind
+		) parts(part) WHERE part >= 16384)
+	SELECT (SELECT string_agg(e.xmin || ',', '' ORDER BY e.oid) FROM within JOIN pg_enum e ON enumtypid = kind) AS labels,
+		(SELECT md5(string_agg((SELECT string_agg(f.xmin::text, ',' ORDER BY f.attnum) FROM pg_attribute f
+			WHERE f.attrelid = (SELECT typrelid FROM pg_type WHERE oid = kind)), ';' ORDER BY kind)) FROM within) AS fields`
+
+// baseTypeSQL names the type of the column a without its domains. A stored value can violate a
+// domain's constraint that is NOT VALID, and a domain over an enum has no operators.
+const baseTypeSQL = `WITH RECURSIVE bases(kind, modifier, depth) AS (SELECT a.atttypid, a.atttypmod, 0 UNION ALL
+		SELECT typbasetype, typtypmod, depth + 1 FROM bases JOIN pg_type t ON t.oid = kind WHERE typtype = 'd')
+	SELECT format_type(kind, modifier) FROM bases ORDER BY depth DESC LIMIT 1`
+
+// identityIndexSQL finds the index that serves as the replica identity of the table c.
+const identityIndexSQL = `FROM pg_index WHERE indrelid = c.oid AND indisvalid AND indimmediate
+	AND CASE c.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END`
+
+// uniqueIndexSQL finds the unique indexes without nulls of the table c, with their column numbers.
+const uniqueIndexSQL = `FROM pg_index, LATERAL (SELECT (indkey::int2[])[:indnkeyatts - 1] AS numbers) k
+	WHERE indrelid = c.oid AND indisunique AND indisvalid AND indpred IS NULL AND indexprs IS NULL
+		AND NOT EXISTS (SELECT FROM pg_attribute
+			WHERE attrelid = c.oid AND attnum = ANY (numbers) AND NOT ` + postgres.NeverNullSQL + `)`
+
+// identifiersSQL returns the identifiers of the table c.
+const identifiersSQL = `SELECT json_agg(json_build_object('oid', indexrelid::int8, 'isPrimary', indisprimary,
+		'name', (SELECT relname FROM pg_class WHERE oid = indexrelid)) ORDER BY indexrelid)
+	` + uniqueIndexSQL + ` AND indimmediate`
+
+// syncKeySQL returns the key of the table c. Chunks need operators that agree with ORDER BY.
+const syncKeySQL = `SELECT json_build_object('columns', numbers, 'primary', indisprimary, 'deferred', NOT indimmediate,
+		'file', (SELECT relfilenode::int8 FROM pg_class WHERE oid = indexrelid),
+		'oid', coalesce((SELECT min(oid) FROM pg_constraint
+			WHERE conrelid = c.oid AND conindid = indexrelid AND contype IN ('p', 'u')), indexrelid)::int8)
+	` + uniqueIndexSQL + ` AND indnkeyatts = (SELECT count(*) FROM pg_attribute
+			WHERE attrelid = c.oid AND attnum = ANY (numbers) AND attgenerated = '')
+		AND (SELECT bool_and(opcdefault AND pg_opclass_is_visible(oid)) FROM pg_opclass WHERE oid = ANY (indclass::oid[]))
+	ORDER BY numbers <@ (SELECT (indkey::int2[])[:indnkeyatts - 1] ` + identityIndexSQL + ` AND c.relkind = 'r') DESC,
+		indisprimary DESC, indexrelid LIMIT 1`
+
+// columnListSQL finds the column lists for the table c, or for a table above it.
+const columnListSQL = `SELECT FROM pg_publication_rel r WHERE to_jsonb(r) ->> 'prattrs' IS NOT NULL
+	AND r.prrelid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid)))`
+
+// catalogSQL takes no lock on any table. $1 is the publication.
+const catalogSQL = `SELECT json_strip_nulls(json_build_object('oid', c.oid::int8, 'file', relfilenode::int8,
+		'link', h.xmin::text, 'member', m.oid::int8, 'schema', nspname, 'name', relname, 'kind', relkind,
+		'identity', relreplident, 'parent', h.inhparent::int8, 'above', ` + ancestorsSQL + `,
+		'hasIdentityIndex', EXISTS (SELECT ` + identityIndexSQL + `), 'identifiers', (` + identifiersSQL + `),
+		'isLogged', relpersistence = 'p', 'isOwned', pg_has_role(relowner, 'USAGE'),
+		'isReadable', has_table_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'),
+		'hidesRows', row_security_active(c.oid), 'isLimited', jsonb_strip_nulls(to_jsonb(m)) ?| '{prqual,prattrs}',
+		'hasColumnList', relreplident = 'f' AND EXISTS (` + columnListSQL + `),
+		'hasHeirs', relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid),
+		'key', (` + syncKeySQL + `),
+		'columns', (SELECT json_agg(json_build_object('name', CASE WHEN NOT attisdropped THEN attname END,
+				'type', atttypid::int8, 'modifier', atttypmod, 'length', attlen, 'cast', (` + baseTypeSQL + `),
+				'version', a.xmin::text, 'generated', attgenerated, 'dropped', attisdropped,
+				'missing', CASE WHEN atthasmissing AND NOT attisdropped THEN attmissingval::text END,
+				'labels', labels, 'fields', fields) ORDER BY attnum)
+			FROM pg_attribute a, LATERAL (` + innerTypesSQL + `) types WHERE attrelid = c.oid AND attnum > 0)))::text
+	FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+		LEFT JOIN pg_inherits h ON relispartition AND h.inhrelid = c.oid
+		LEFT JOIN pg_publication_rel m ON prrelid = c.oid AND prpubid = (SELECT oid FROM pg_publication WHERE pubname = $1)
+	WHERE (relkind IN ('r', 'p') OR relkind = 'f' AND relispartition) AND c.oid >= 16384 AND relpersistence <> 't'
+		AND nspname <> 'information_schema' AND relname <> 'spatial_ref_sys'`
+
+// readCatalog returns all tables in the order of their OIDs.
+func (d *database) readCatalog(ctx context.Context) ([]*catalogTable, error) {
+	return d.queryCatalog(ctx, catalogSQL+" ORDER BY c.oid", d.syncPublication())
+}
+
+// isUnchanged reports whether the catalog still has a table and its partitions as they were.
+func (d *database) isUnchanged(ctx context.Context, t *catalogTable) (bool, error) {
+	all, err := d.queryCatalog(ctx, catalogSQL+` AND c.oid = ANY (ARRAY(WITH RECURSIVE down(below) AS (SELECT $2::oid
+		UNION SELECT inhrelid FROM down JOIN pg_inherits ON inhparent = below) TABLE down)) ORDER BY c.oid`,
+		d.syncPublication(), t.OID)
+	return slices.ContainsFunc(all, t.equals), err
+}
+
+func (d *database) queryCatalog(ctx context.Context, query string, args ...any) (all []*catalogTable, err error) {
+	var text string
+	err = d.each(ctx, query, args, []any{&text}, func() { all = append(all, &catalogTable{text: text}) })
+	if err != nil {
+		return nil, fmt.Errorf("the tables cannot be listed: %w", err)
+	}
+	return parseCatalog(all)
+}
+
+// parseCatalog fills tables from their texts, and gives them their partitions.
+func parseCatalog(all []*catalogTable) ([]*catalogTable, error) {
+	byOID := map[uint32]*catalogTable{}
+	for _, t := range all {
+		if err := json.Unmarshal([]byte(t.text), t); err != nil {
+			return nil, err
+		}
+		byOID[t.OID] = t
+	}
+	for _, t := range all {
+		if parent := byOID[t.Parent]; parent != nil {
+			parent.partitions = append(parent.partitions, t)
+		}
+	}
+	return all, nil
+}
+
+// readLogEnd returns a place after all commits that are visible, also the asynchronous commits.
+func (d *database) readLogEnd(ctx context.Context) (pglogrepl.LSN, error) {
+	var end int64
+	err := d.scan(ctx, "SELECT (pg_current_wal_insert_lsn() - '0/0')::int8", nil, &end)
+	return pglogrepl.LSN(end), err
+}
+
+func (t *catalogTable) String() string { return t.Schema + "." + t.Name }
+
+func (t *catalogTable) quoted() string { return quote(t.Schema, t.Name) }
+
+func (t *catalogTable) from() string {
+	if t.storesRows() {
+		return "ONLY " + t.quoted()
+	}
+	return t.quoted()
+}
+
+func (t *catalogTable) storesRows() bool { return t.Kind != "p" }
+
+func (t *catalogTable) equals(other *catalogTable) bool {
+	return other != nil && t.text == other.text &&
+		slices.EqualFunc(t.partitions, other.partitions, (*catalogTable).equals)
+}
+
+// tree returns the table, and its partitions of all levels.
+func (t *catalogTable) tree() []*catalogTable {
+	all := []*catalogTable{t}
+	for _, p := range t.partitions {
+		all = append(all, p.tree()...)
+	}
+	return all
+}
+
+// needsPublishing reports whether the stream lacks the table's own changes, or parts of them.
+func (t *catalogTable) needsPublishing() bool {
+	return t.storesRows() && (t.Member == 0 || t.IsLimited || !t.hasIdentity())
+}
+
+// hasIdentity reports whether the table has the replica identity that a published update needs.
+func (t *catalogTable) hasIdentity() bool { return t.HasIdentityIndex || t.Identity == "f" }
+
+// refusesWrites reports whether the sync's publication makes the table's updates and deletes fail.
+func (t *catalogTable) refusesWrites() bool {
+	return t.Member != 0 && !t.HasIdentityIndex && (t.Identity != "f" || t.hasVirtualColumn())
+}
+
+func (t *catalogTable) hasVirtualColumn() bool {
+	return slices.ContainsFunc(t.Columns, func(c syncColumn) bool { return c.Generated == "v" && !c.IsDropped })
+}
+
+// fill returns the cell of a column in the rows that are older than the column. Partitions can
+// disagree on it.
+func (t *catalogTable) fill(name string) (_ cell, isUniform bool) {
+	var arrays []string
+	for _, p := range t.tree() {
+		if i := columnNamed(p.Columns, name); i >= 0 && p.storesRows() {
+			arrays = append(arrays, p.Columns[i].Missing)
+		}
+	}
+	arrays = slices.Compact(arrays)
+	if len(arrays) != 1 || arrays[0] == "" {
+		return nullCell, len(arrays) <= 1
+	}
+	item, _, _ := cutItem(strings.TrimPrefix(arrays[0], "{"), "}")
+	return textCell(item), true
+}
+
+func columnNamed(columns []syncColumn, name string) int {
+	return slices.IndexFunc(columns, func(c syncColumn) bool { return c.Name == name })
+}
+
+// describeInherited names the tables whose readers see rows that their copies lack, or returns "".
+func describeInherited(chosen []*catalogTable) string {
+	var parents []string
+	for _, t := range chosen {
+		if t.HasHeirs {
+			parents = append(parents, t.String())
+		}
+	}
+	return core.Abridge(parents, ": the copy lacks the rows of the tables that inherit from it, "+
+		"so sync those too, and query their copies with UNION ALL")
+}
+
+// chooseSynced returns the tables that the lists allow, except those without columns. A partition
+// counts as a table only if table.include.list has it without the tables above it.
+func (o *options) chooseSynced(all []*catalogTable) (chosen []*catalogTable) {
+	var choose func(*catalogTable)
+	choose = func(t *catalogTable) {
+		hasColumn := slices.ContainsFunc(t.Columns, func(c syncColumn) bool { return !c.IsDropped })
+		if hasColumn && o.captures(t.Schema, t.Name) && !tablesync.IsOwn(t.Name) {
+			chosen = append(chosen, t)
+		} else if o.Tables.Include != nil && !o.Tables.Exclude.Match(t.String()) {
+			for _, p := range t.partitions {
+				choose(p)
+			}
+		}
+	}
+	for _, t := range all {
+		if t.Parent == 0 {
+			choose(t)
+		}
+	}
+	return chosen
+}

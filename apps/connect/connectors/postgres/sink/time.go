@@ -1,0 +1,37 @@
+package sink
+
+import (
+	"bytes"
+
+	"github.com/troupe-broker/troupe/apps/connect/database/dbsink"
+)
+
+// appendInteger appends a number, or the time that it stands for by its logical type.
+func (e encoder) appendInteger(dst []byte, c *column, name string, n int64) ([]byte, error) {
+	if isTimeType(c.kind) {
+		if name == "" && e.HasUnits {
+			var err error
+			name, err = e.TimeType(c.kind, c.modifier, n)
+			if err != nil {
+				return nil, err
+			}
+		}
+		if dbsink.LogicalType(name) == "" {
+			return nil, dbsink.ErrNoUnit
+		}
+	}
+	return dbsink.AppendTime(dst, name, n), nil
+}
+
+// dropsExact reports whether a field keeps the value that MySQL's source has put in place of its
+// exact text. PostgreSQL has no zero dates, so those count as rounded.
+func (e encoder) dropsExact(c *column, f *dbsink.Field) bool {
+	if !e.IsFromMySQL() {
+		return false
+	}
+	if isTimeType(c.kind) && !e.isKey && bytes.HasPrefix(f.Exact, []byte("0000-00-00")) {
+		e.Count("rounded")
+		return true
+	}
+	return e.Tolerate(f.Schema, dbsink.ErrChanged, e.isKey, false) == nil
+}

@@ -1,0 +1,199 @@
+package polling
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"math/big"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/troupe-broker/troupe/apps/connect/database/jdbc"
+	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// mapping has the settings that decide the types of fields.
+type mapping struct {
+	behavior              behavior
+	numerics, granularity string
+	defaultScale          int
+	hasDefaultScale       bool
+	skipsOthers           bool
+	calendar              jdbc.Calendar
+}
+
+// conversion turns a decoded value into that of a field. nil keeps the value.
+type conversion func(any) (any, error)
+
+func newMapping(c connect.Config) (mapping, error) {
+	calendar, err := jdbc.NewCalendar(c)
+	return mapping{behavior: behaviorOf(c), numerics: numericMapping(c), granularity: c.Text("timestamp.granularity"),
+		defaultScale: int(c.Int("numeric.default.scale")), hasDefaultScale: c.Text("numeric.default.scale") != "",
+		skipsOthers: c.Text("other.columns") == "skip", calendar: calendar}, err
+}
+
+func numericMapping(c connect.Config) string {
+	if c.Bool("numeric.precision.mapping") {
+		return cmp.Or(c.Text("numeric.mapping"), "precision_only")
+	}
+	return cmp.Or(c.Text("numeric.mapping"), "none")
+}
+
+func (m *mapping) typeOf(c Column) (connect.Schema, conversion) {
+	switch c.Kind {
+	case Boolean:
+		return connect.Schema{Type: connect.TypeBoolean}, nil
+	case Int8:
+		return connect.Schema{Type: connect.TypeInt8}, func(v any) (any, error) { return int8(v.(int64)), nil }
+	case Int16:
+		return connect.Schema{Type: connect.TypeInt16}, func(v any) (any, error) { return int16(v.(int64)), nil }
+	case Int32:
+		return connect.Schema{Type: connect.TypeInt32}, func(v any) (any, error) { return int32(v.(int64)), nil }
+	case Int64:
+		return connect.Schema{Type: connect.TypeInt64}, nil
+	case Float32:
+		return connect.Schema{Type: connect.TypeFloat32}, func(v any) (any, error) { return float32(v.(float64)), nil }
+	case Float64, Money:
+		return connect.Schema{Type: connect.TypeFloat64}, nil
+	case Bytes:
+		return connect.Schema{Type: connect.TypeBytes}, nil
+	case Numeric, Decimal:
+		return m.numericType(c)
+	case Bits:
+		return m.bitsType(c)
+	case Date:
+		return connect.Schema{Type: connect.TypeInt32, Name: connect.DateName, Version: 1}, m.days
+	case Time:
+		return m.timeType(c)
+	case Timestamp:
+		return m.timestampType(c)
+	}
+	return connect.Schema{Type: connect.TypeString}, nil
+}
+
+// bitsType follows Java, which reads the text of a bit string as a decimal number or as bytes.
+func (m *mapping) bitsType(c Column) (connect.Schema, conversion) {
+	switch {
+	case !m.skipsOthers:
+		return connect.Schema{Type: connect.TypeString}, nil
+	case c.Precision <= 8:
+		return connect.Schema{Type: connect.TypeInt8}, parseInteger[int8]
+	}
+	return connect.Schema{Type: connect.TypeBytes}, func(v any) (any, error) { return []byte(v.(string)), nil }
+}
+
+func (m *mapping) numericType(c Column) (connect.Schema, conversion) {
+	isShort := c.Precision <= 18
+	switch {
+	case c.Precision == 0 && !m.hasDefaultScale:
+		return connect.Schema{Type: connect.TypeString}, nil
+	case c.Precision == 0:
+		c.Scale = m.defaultScale
+	case m.numerics == "none", c.Kind == Decimal:
+	case isShort && c.Scale == 0:
+		return integerType(c.Precision)
+	case c.Scale > 0 && (m.numerics == "best_fit" && isShort || m.numerics == "best_fit_eager_double"):
+		return connect.Schema{Type: connect.TypeFloat64}, func(v any) (any, error) { return strconv.ParseFloat(v.(string), 64) }
+	}
+	schema := convert.DecimalSchema(c.Scale, false)
+	if !m.behavior.omitsPrecision && (c.Precision > 0 || m.behavior.writesZeroPrecision) {
+		schema.Parameters["connect.decimal.precision"] = strconv.Itoa(c.Precision)
+	}
+	return *schema, func(v any) (any, error) {
+		unscaled, err := convert.ParseDecimal(v.(string), c.Scale)
+		if err != nil { // its text has the value, which a transform may be meant to mask
+			return nil, fmt.Errorf("the value is NaN, infinite, or has over %d decimal places: cast it in a query, or raise numeric.default.scale", c.Scale)
+		}
+		return unscaled, nil
+	}
+}
+
+func integerType(digits int) (connect.Schema, conversion) {
+	switch {
+	case digits > 9:
+		return connect.Schema{Type: connect.TypeInt64}, parseInteger[int64]
+	case digits > 4:
+		return connect.Schema{Type: connect.TypeInt32}, parseInteger[int32]
+	case digits > 2:
+		return connect.Schema{Type: connect.TypeInt16}, parseInteger[int16]
+	}
+	return connect.Schema{Type: connect.TypeInt8}, parseInteger[int8]
+}
+
+func parseInteger[N int8 | int16 | int32 | int64](v any) (any, error) {
+	n, err := strconv.ParseInt(v.(string), 10, 64)
+	if err != nil || int64(N(n)) != n {
+		return nil, fmt.Errorf("the value does not fit an %T: cast the column in a query", N(0))
+	}
+	return N(n), nil
+}
+
+func isInfinite(t time.Time) bool {
+	return t.UnixMilli() >= Infinity || t.UnixMilli() <= NegativeInfinity
+}
+
+// instant returns that of a decoded time. An infinite one stays as it is.
+func instant(calendar jdbc.Calendar, t time.Time) time.Time {
+	if isInfinite(t) {
+		return t
+	}
+	return calendar.Instant(t)
+}
+
+func (m *mapping) calendarOf(c Column) jdbc.Calendar {
+	if c.HasZone {
+		return m.calendar.InUTC()
+	}
+	return m.calendar
+}
+
+// days gives an infinite date the largest or the smallest number.
+func (m *mapping) days(v any) (any, error) {
+	days := instant(m.calendar.InUTC(), v.(time.Time)).Unix() / int64(jdbc.Day/time.Second)
+	return int32(min(max(days, math.MinInt32), math.MaxInt32)), nil
+}
+
+func (m *mapping) timeType(c Column) (connect.Schema, conversion) {
+	calendar := m.calendarOf(c)
+	return connect.Schema{Type: connect.TypeInt32, Name: connect.TimeName, Version: 1}, func(v any) (any, error) {
+		t := calendar.Instant(v.(time.Time))
+		if t.UnixMilli() == jdbc.Day.Milliseconds() { // 24:00:00
+			return int32(t.UnixMilli()), nil
+		}
+		return int32(jdbc.SinceMidnight(t).Milliseconds()), nil
+	}
+}
+
+func (m *mapping) timestampType(c Column) (connect.Schema, conversion) {
+	calendar := m.calendarOf(c)
+	at := func(v any) time.Time { return instant(calendar, v.(time.Time)) }
+	unit, layout := time.Microsecond, "2006-01-02T15:04:05.000000"
+	if strings.HasPrefix(m.granularity, "nanos") {
+		unit = time.Nanosecond
+		layout += "000"
+	}
+	switch _, form, _ := strings.Cut(m.granularity, "_"); form {
+	case "long":
+		return connect.Schema{Type: connect.TypeInt64}, func(v any) (any, error) {
+			if n := sinceEpoch(at(v), unit); n.IsInt64() {
+				return n.Int64(), nil
+			}
+			return nil, errors.New("the timestamp does not fit 64 bits: choose another timestamp.granularity")
+		}
+	case "string":
+		return connect.Schema{Type: connect.TypeString}, func(v any) (any, error) { return sinceEpoch(at(v), unit).String(), nil }
+	case "iso_datetime_string":
+		zone := cmp.Or(m.calendar.Zone, time.UTC)
+		return connect.Schema{Type: connect.TypeString}, func(v any) (any, error) { return at(v).In(zone).Format(layout), nil }
+	}
+	return connect.Schema{Type: connect.TypeInt64, Name: connect.TimestampName, Version: 1}, func(v any) (any, error) { return at(v).UnixMilli(), nil }
+}
+
+func sinceEpoch(t time.Time, unit time.Duration) *big.Int {
+	n := big.NewInt(t.Unix())
+	n.Mul(n, big.NewInt(int64(time.Second/unit)))
+	return n.Add(n, big.NewInt(int64(t.Nanosecond())/int64(unit)))
+}

@@ -1,0 +1,283 @@
+package plan
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
+	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// Stages at which a record can fail, as Kafka Connect names them in dead letters.
+const (
+	StageKey       = "KEY_CONVERTER"
+	StageValue     = "VALUE_CONVERTER"
+	StageTransform = "TRANSFORMATION"
+	StageProduce   = "KAFKA_PRODUCE"
+	StagePoll      = "TASK_POLL"
+	StagePut       = "TASK_PUT"
+)
+
+// Failure is the error for one record.
+type Failure struct {
+	Stage, Class string
+	Err          error
+}
+
+func (f *Failure) Error() string {
+	return fmt.Sprintf("%s (%s): %v", shortName(f.Class), f.Stage, f.Err)
+}
+func (f *Failure) Unwrap() error { return f.Err }
+
+// Pipeline is the way of records between a connector and the bytes in topics.
+type Pipeline struct {
+	key, value converter
+	transforms []transform
+}
+
+type converter struct {
+	class string
+	connect.Converter
+	dropsSchemas bool
+}
+
+type transform struct {
+	class string
+	apply connect.Transform
+	// applies is nil without a predicate.
+	applies   connect.Predicate
+	isNegated bool
+}
+
+// Encode transforms and converts a source's record. keep is false if a transform drops it.
+func (p *Pipeline) Encode(ctx context.Context, r *connect.Record, out *kgo.Record) (keep bool, failure *Failure) {
+	if keep, failure := p.transform(r); !keep {
+		return false, failure
+	}
+	if p.key.dropsSchemas || p.value.dropsSchemas {
+		cdc.AddUnits(r, p.value.dropsSchemas)
+	}
+	var err error
+	out.Key, err = p.key.Encode(ctx, r.Topic, r.Key)
+	if err != nil {
+		return false, &Failure{StageKey, p.key.class, err}
+	}
+	out.Value, err = p.value.Encode(ctx, r.Topic, r.Value)
+	if err != nil {
+		return false, &Failure{StageValue, p.value.class, err}
+	}
+	out.Topic = r.Topic
+	out.Timestamp = r.Time
+	out.Headers = nil
+	if len(r.Headers) > 0 {
+		out.Headers = make([]kgo.RecordHeader, len(r.Headers))
+		for i, h := range r.Headers {
+			out.Headers[i] = kgo.RecordHeader(h)
+		}
+	}
+	return true, nil
+}
+
+// Decode converts and transforms a record for a sink. keep is false if a transform drops it.
+func (p *Pipeline) Decode(ctx context.Context, in *kgo.Record, r *connect.Record) (keep bool, failure *Failure) {
+	*r = connect.Record{Topic: in.Topic, Time: in.Timestamp, From: connect.Partition{Topic: in.Topic, Number: in.Partition}, Offset: in.Offset}
+	if len(in.Headers) > 0 {
+		r.Headers = make([]connect.Header, len(in.Headers))
+		for i, h := range in.Headers {
+			r.Headers[i] = connect.Header(h)
+		}
+	}
+	var err error
+	r.Key, err = p.key.Decode(ctx, in.Topic, in.Key, r.Headers)
+	if err != nil {
+		return false, &Failure{StageKey, p.key.class, err}
+	}
+	r.Value, err = p.value.Decode(ctx, in.Topic, in.Value, r.Headers)
+	if err != nil {
+		return false, &Failure{StageValue, p.value.class, err}
+	}
+	cdc.FollowScrubbed(r)
+	return p.transform(r)
+}
+
+// CutTimes returns the number of times that have lost digits in the converters.
+func (p *Pipeline) CutTimes() (count int64) {
+	for _, c := range []converter{p.key, p.value} {
+		if counter, counts := c.Converter.(convert.TimeCutter); counts {
+			count += counter.CutTimes()
+		}
+	}
+	return count
+}
+
+// MayHideKey reports whether a transform that did not run to its end may have masked the key.
+func (p *Pipeline) MayHideKey(f *Failure) bool {
+	first := slices.IndexFunc(p.transforms, func(t transform) bool { return t.class == f.Class })
+	return f.Stage == StageTransform &&
+		slices.ContainsFunc(p.transforms[max(first, 0):], func(t transform) bool { return !strings.HasSuffix(t.class, "$Value") })
+}
+
+// transform runs the transforms. No header keeps the value of a column that they have changed.
+func (p *Pipeline) transform(r *connect.Record) (keep bool, failure *Failure) {
+	if len(p.transforms) == 0 {
+		return true, nil
+	}
+	original := cdc.NewOriginal(r)
+	for i := range p.transforms {
+		t := &p.transforms[i]
+		if t.applies != nil && t.applies(r) == t.isNegated {
+			continue
+		}
+		keep, err := t.apply(r)
+		if err != nil {
+			return false, &Failure{StageTransform, t.class, err}
+		}
+		if !keep {
+			return false, nil
+		}
+	}
+	if original == nil {
+		return true, nil
+	}
+	if err := original.CheckUnchanged(r); err != nil {
+		return false, &Failure{StageTransform, p.transforms[len(p.transforms)-1].class, err}
+	}
+	original.Scrub(r)
+	return true, nil
+}
+
+func (b builder) pipeline() Pipeline {
+	p := Pipeline{key: b.converter("key.converter"), value: b.converter("value.converter")}
+	predicates := map[string]connect.Predicate{}
+	for name, values := range b.named("predicates") {
+		_, predicates[name] = build(b, b.catalog.Predicates, "predicates."+name+".", values)
+	}
+	transforms := b.named("transforms")
+	for _, name := range b.config.List("transforms") {
+		p.transforms = append(p.transforms, b.transform("transforms."+name+".", maps.Clone(transforms[name]), predicates))
+	}
+	return p
+}
+
+// builder makes the parts of a pipeline, and collects the faults of their settings.
+type builder struct {
+	catalog *Catalog
+	// settings are as they are stored.
+	settings map[string]string
+	config   connect.Config
+	// defaults are the worker's, with their secrets.
+	defaults map[string]string
+	use      connect.Use
+	*findings
+}
+
+// converter makes the one of a setting. The worker's settings for it count unless the connector
+// names a class, or a URL, which must not get the worker's login.
+func (b builder) converter(setting string) converter {
+	name, values := b.config.Text(setting), map[string]string{}
+	own := b.config.Below(setting + ".")
+	if name == "" && b.defaults[setting] != "" && behaviorOf(b.config).keepsWorkerConverter {
+		for _, unused := range slices.Sorted(maps.Keys(own)) {
+			b.warnings.add(setting+".", connect.Invalid(unused, "as in Java, it applies only if the connector also sets %s", setting))
+		}
+		clear(own)
+	}
+	namesAddress := slices.ContainsFunc(slices.Collect(maps.Keys(own)), func(name string) bool { return strings.HasSuffix(name, ".url") })
+	if name == "" && !namesAddress {
+		values = below(b.defaults, setting+".")
+	}
+	name = cmp.Or(name, b.defaults[setting])
+	maps.Copy(values, own)
+	b.use.IsKey = setting == "key.converter"
+	b.use.IsDefault = name == ""
+	b.use = b.useFor(name)
+	class, err := FindClass(b.catalog.Converters, cmp.Or(name, b.catalog.Converters[0].Name))
+	if err != nil {
+		b.problems.add(setting+".", err)
+		return converter{}
+	}
+	dropsSchemas := shortName(class.Name) == "JsonConverter" && strings.EqualFold(strings.TrimSpace(values["schemas.enable"]), "false")
+	return converter{class.Name, instantiate(b, class, setting+".", values), dropsSchemas}
+}
+
+// named returns the settings of each transform or predicate in a list, by its name.
+func (b builder) named(list string) map[string]map[string]string {
+	names, all := b.config.List(list), map[string]map[string]string{}
+	for _, name := range names {
+		if all[name] != nil {
+			b.problems.add("", connect.Invalid(list, "%s is named twice", name))
+		}
+		all[name] = map[string]string{}
+	}
+	slices.SortFunc(names, func(a, b string) int { return len(b) - len(a) }) // a name can have dots
+	for setting, value := range b.config.Below(list + ".") {
+		i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(setting, name+".") })
+		if i < 0 {
+			b.unlisted().add("", connect.Invalid(list+"."+setting, "it has no effect until its name is added to %s", list))
+			continue
+		}
+		all[names[i]][setting[len(names[i])+1:]] = value
+	}
+	return all
+}
+
+// unlisted returns where a transform is reported that is configured but not listed. Java ignores
+// one, and people switch transforms off that way.
+func (b builder) unlisted() *Problems {
+	if behaviorOf(b.config).ignoresUnlisted {
+		return &b.warnings
+	}
+	return &b.problems
+}
+
+func (b builder) transform(prefix string, values map[string]string, predicates map[string]connect.Predicate) (t transform) {
+	condition, isConditional := values["predicate"]
+	negate, hasNegate := values["negate"]
+	delete(values, "predicate")
+	delete(values, "negate")
+	t.class, t.apply = build(b, b.catalog.Transforms, prefix, values)
+	applies, isKnown := predicates[strings.TrimSpace(condition)]
+	t.applies = applies
+	t.isNegated = strings.EqualFold(strings.TrimSpace(negate), "true")
+	switch {
+	case isConditional && !isKnown:
+		b.problems.add(prefix, connect.Invalid("predicate", "predicates does not list %q", condition))
+	case t.isNegated && !isConditional:
+		b.problems.add(prefix, connect.Invalid("negate", "it needs a predicate"))
+	case hasNegate && !t.isNegated && !strings.EqualFold(strings.TrimSpace(negate), "false"):
+		b.problems.add(prefix, connect.Invalid("negate", "write true or false"))
+	}
+	return t
+}
+
+// build makes the transform or predicate whose class is the value "type".
+func build[T any](b builder, classes []*connect.Class[T], prefix string, values map[string]string) (name string, made T) {
+	class, err := FindClass(classes, values["type"])
+	if err != nil {
+		b.problems.add(prefix, connect.Invalid("type", "%v", err))
+		return "", made
+	}
+	b.use = b.useFor(values["type"])
+	delete(values, "type")
+	return class.Name, instantiate(b, class, prefix, values)
+}
+
+func instantiate[T any](b builder, class *connect.Class[T], prefix string, values map[string]string) (made T) {
+	values = b.sift(prefix, class.Settings, values, func(name string) verdict {
+		return judgeUnknown(class.Settings, name, values[name], ignoresUnknown(class, b.use))
+	})
+	var err error
+	b.use.Config, err = connect.NewConfig(b.withDefaults(class.Name, prefix, class.Settings), values)
+	if err == nil {
+		made, err = class.New(b.use)
+	}
+	b.problems.add(prefix, err)
+	return made
+}
