@@ -3,6 +3,8 @@ package callers
 import (
 	"context"
 	"errors"
+	"net"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -88,4 +90,9 @@ func (l *Login) IsValid() bool {
 		}()
 	}
 	return !l.revoked.Load()
+}
+
+// IsThisMachine reports whether a host is a name or an address of the loopback interface.
+func IsThisMachine(host string) bool {
+	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
 }

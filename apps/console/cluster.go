@@ -114,3 +114,11 @@ func (c *Clients) Close() {
 	}
 	c.User.Kafka.Close()
 }
+
+// MechanismFlag returns the flag with which a command uses a SASL mechanism.
+func MechanismFlag(mechanism string) []string {
+	if mechanism == "SCRAM-SHA-512" { // the default
+		return nil
+	}
+	return []string{"--mechanism", mechanism}
+}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe-broker/troupe/apps/callers"
 	"github.com/troupe-broker/troupe/apps/console"
 	"github.com/troupe-broker/troupe/apps/console/config"
 	"github.com/troupe-broker/troupe/internal/memory"
@@ -144,7 +145,7 @@ func (f *consoleFlags) servedHosts(hasOwnLogin bool) (hosts console.Hosts, err e
 	switch {
 	case err != nil:
 		return hosts, usagef("--hosts: %w", err)
-	case hasOwnLogin && (len(hosts.Listed) > 0 || !isThisMachine(hosts.Own)):
+	case hasOwnLogin && (len(hosts.Listed) > 0 || !callers.IsThisMachine(hosts.Own)):
 		return hosts, usagef("with a login of its own the console serves this machine only: leave out --hosts and listen on localhost, " +
 			"configure single sign-on with --config, or leave out users, tokens and client certificates, so that people log in as themselves")
 	case hasOwnLogin:
@@ -169,10 +170,6 @@ func (f *consoleFlags) applyURL(hosts *console.Hosts) (err error) {
 		return usagef("the base path: %w", err)
 	}
 	return nil
-}
-
-func isThisMachine(host string) bool {
-	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
 }
 
 // encryption returns nil if browsers use no TLS.

@@ -1,30 +1,18 @@
 package main
 
 import (
-	"cmp"
-	"context"
-	"errors"
 	"fmt"
-	"net/http"
+	"net/url"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/apps/callers"
 	"github.com/troupe-broker/troupe/apps/console"
 	"github.com/troupe-broker/troupe/apps/console/connectors"
+	"github.com/troupe-broker/troupe/apps/console/standalone"
 	"github.com/troupe-broker/troupe/transport/audit"
 )
-
-// otherCluster is the cluster of a console that runs alone. Its brokers check the logins.
-type otherCluster struct {
-	flags *consoleFlags
-	audit *audit.Log
-	// workers is nil without --connect.
-	workers *connectors.Workers
-	brokers *callers.Brokers
-	// hasOwnLogin is set if the flags have any proof of who the operator is.
-	hasOwnLogin bool
-}
 
 // forCallers returns the brokers at which the callers of the console or the proxy log in.
 func (b *clusterAddress) forCallers(config callers.Config) (*callers.Brokers, error) {
@@ -45,63 +33,46 @@ func (b *clusterAddress) forCallers(config callers.Config) (*callers.Brokers, er
 	return brokers, nil
 }
 
-func newOtherCluster(f *consoleFlags, log *audit.Log) (c *otherCluster, err error) {
-	c = &otherCluster{flags: f, audit: log}
-	c.workers, err = connectors.NewWorkers(withHost(f.connect), f.connectCA)
+// standalone returns the cluster that the flags name.
+func (f *consoleFlags) standalone(log *audit.Log) (c *standalone.Cluster, err error) {
+	given := &f.cluster.login
+	c = &standalone.Cluster{Audit: log, User: given.user, Bootstrap: f.cluster.bootstrap,
+		IsEncrypted: f.cert != "", HasSignOn: f.file.OIDC != nil}
+	if given.tls {
+		c.Flags = []string{"--tls"}
+	}
+	for _, flag := range [][]string{{"--command-config", given.config}, {"--ca", given.ca}, {"--cert", given.cert},
+		{"--key", given.key}} {
+		if flag[1] != "" {
+			c.Flags = append(c.Flags, flag...)
+		}
+	}
+	c.Workers, err = connectors.NewWorkers(withHost(f.connect), f.connectCA)
 	if err != nil {
 		return nil, usagef("--connect: %w", err)
 	}
-	c.brokers, err = f.cluster.forCallers(callers.Config{Registry: withHost(f.registry),
+	c.Brokers, err = f.cluster.forCallers(callers.Config{Registry: withHost(f.registry),
 		Options: console.KafkaOptions()})
-	if err != nil {
-		return nil, err
+	if err == nil {
+		c.NATS, err = parseNATS(f.nats)
 	}
-	streams, err := parseNATS(f.nats)
-	if err != nil {
-		return nil, err
-	}
-	c.hasOwnLogin = c.brokers.HasOwnLogin || (streams != nil && streams.User != nil)
-	return c, nil
+	return c, err
 }
 
-// Entry implements console.Cluster.
-func (c *otherCluster) Entry(ctx context.Context) (console.Entry, error) {
-	entry := console.Entry{IsPublic: c.flags.cert != "" && !c.hasOwnLogin}
-	offered, err := c.brokers.Mechanisms(ctx)
-	if err != nil {
-		return entry, err
+// parseNATS returns nil for an empty address.
+func parseNATS(address string) (*url.URL, error) {
+	if address == "" {
+		return nil, nil
 	}
-	entry.IsPublic = entry.IsPublic && len(offered) > 0
-	entry.TakesPasswords = len(callers.PasswordMechanisms(offered)) > 0
-	if len(offered) > 0 && !entry.TakesPasswords {
-		entry.Advice = "These brokers take no passwords. Start the console with a client.properties file that has your own login."
+	if !strings.Contains(address, "://") {
+		address = "nats://" + withHost(address)
 	}
-	return entry, nil
-}
-
-// Identify implements console.Cluster. Entry has succeeded before.
-func (c *otherCluster) Identify(r *http.Request) (*console.Login, error) {
-	if offered, err := c.brokers.Mechanisms(r.Context()); err != nil || len(offered) > 0 {
-		return nil, err
+	u, err := url.Parse(address)
+	// The text can have a password, which the parser's error would repeat.
+	if err != nil || u.Hostname() == "" || u.Scheme != "nats" && u.Scheme != "tls" || strings.Contains(address, ",") {
+		return nil, usagef("--nats is not one URL: write nats://HOST:PORT or tls://HOST:PORT")
 	}
-	operator := &otherLogin{c.brokers.Operator, c}
-	principal := "User:" + cmp.Or(c.flags.cluster.login.user, "ANONYMOUS")
-	return &console.Login{Principal: principal, IsValid: func() bool { return true }, Open: operator.open}, nil
-}
-
-// CheckPassword implements console.Cluster.
-func (c *otherCluster) CheckPassword(r *http.Request, user, password string) (*console.Login, error) {
-	who := console.AuditClient(r, "")
-	login, err := c.brokers.CheckPassword(r.Context(), user, password)
-	if errors.Is(err, callers.ErrWrongPassword) {
-		c.audit.LoginFailed(who, user, "wrong user or password")
-	}
-	if err != nil {
-		return nil, err
-	}
-	who.Principal = "User:" + user
-	c.audit.LoggedIn(who)
-	return &console.Login{Principal: who.Principal, IsValid: login.IsValid, Open: (&otherLogin{login, c}).open}, nil
+	return u, nil
 }
 
 // explainBrokers returns the error for brokers that have not answered, with a remedy if there is

@@ -63,13 +63,13 @@ func (f consoleFlags) forCluster(c *cobra.Command, entry config.Cluster) *consol
 // would get the operator's credentials without logging in.
 func (f *consoleFlags) members(c *cobra.Command, log *audit.Log) (all []console.Member, lendsLogin bool, err error) {
 	add := func(flags *consoleFlags, entry config.Cluster) error {
-		cluster, err := newOtherCluster(flags, log)
+		cluster, err := flags.standalone(log)
 		if err != nil {
 			return err
 		}
 		entry.ReadOnly = entry.ReadOnly || f.readOnly
 		all = append(all, console.Member{Cluster: cluster, Name: entry.Name, Policy: f.file.PolicyOf(entry)})
-		lendsLogin = lendsLogin || cluster.hasOwnLogin && f.file.OIDC == nil
+		lendsLogin = lendsLogin || cluster.HasOwnLogin() && f.file.OIDC == nil
 		return nil
 	}
 	for _, entry := range f.file.Clusters {

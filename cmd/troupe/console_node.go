@@ -102,8 +102,8 @@ func (l ownLogin) open(remote netip.AddrPort) (*console.Clients, error) {
 		return nil, err
 	}
 	kafka, schemas, streams := l.Ports()
-	c := &console.Clients{User: web.User{Kafka: client, KafkaFlags: l.kafkaFlags(kafka), Registry: noRegistry, CutOff: l.CutOff,
-		Connect: l.connect}}
+	c := &console.Clients{User: web.User{Kafka: client, KafkaFlags: l.kafkaFlags(kafka), Registry: web.NoRegistry,
+		CutOff: l.CutOff, Connect: l.connect}}
 	if schemas.Address != "" {
 		address := withScheme(schemas, "http://", "https://")
 		c.User.RegistryFlags = append([]string{"--registry", address}, l.userFlag(schemas)...)
@@ -131,8 +131,6 @@ func (l ownLogin) open(remote netip.AddrPort) (*console.Clients, error) {
 	}
 	return c, nil
 }
-
-func noRegistry() (*rest.Client, error) { return nil, web.ErrNoRegistry }
 
 func explainClosedPort(err error, port string) error {
 	if closed, ok := errors.AsType[*node.ClosedPortError](err); ok {
@@ -171,14 +169,7 @@ func (l ownLogin) kafkaFlags(port node.PortAddress) []string {
 	}
 	user, usable := l.userFlag(port), callers.PasswordMechanisms(port.Mechanisms)
 	if user != nil && len(usable) > 0 {
-		user = append(user, mechanismFlag(usable[0])...)
+		user = append(user, console.MechanismFlag(usable[0])...)
 	}
 	return append(flags, user...)
-}
-
-func mechanismFlag(mechanism string) []string {
-	if mechanism == "SCRAM-SHA-512" { // the default
-		return nil
-	}
-	return []string{"--mechanism", mechanism}
 }

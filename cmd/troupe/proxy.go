@@ -112,7 +112,7 @@ func (f *proxyFlags) check(hasOwnLogin bool) (hosts console.Hosts, err error) {
 	switch {
 	case err != nil:
 		err = fmt.Errorf("--hosts: %w", err)
-	case hasOwnLogin && (len(hosts.Listed) > 0 || !isThisMachine(hosts.Own)):
+	case hasOwnLogin && (len(hosts.Listed) > 0 || !callers.IsThisMachine(hosts.Own)):
 		err = errors.New("with a login of its own the proxy serves this machine only: leave out --hosts and " +
 			"listen on localhost, or leave out users, tokens and client certificates, so that callers log in")
 	case f.key != "" && f.cert == "":

@@ -78,3 +78,6 @@ var (
 	ErrNoRegistry = Errorf(http.StatusNotImplemented, "There is no schema registry. Start the node or the console with --registry.")
 	ErrNoNATS     = Errorf(http.StatusNotImplemented, "There is no port for NATS clients. Start the node or the console with --nats.")
 )
+
+// NoRegistry is User.Registry for a cluster without one.
+func NoRegistry() (*rest.Client, error) { return nil, ErrNoRegistry }
