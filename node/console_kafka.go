@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/login"
@@ -22,6 +23,7 @@ import (
 // are bytes, since JSON would change a string that is no UTF-8.
 type tunnelRequest struct {
 	Principal []byte
+	Groups    [][]byte `json:",omitempty"`
 	Remote    netip.AddrPort
 	Listener  string
 	IsNode    bool `json:",omitempty"`
@@ -32,6 +34,9 @@ type tunnelRequest struct {
 
 func newTunnelRequest(client kafka.Direct) tunnelRequest {
 	q := tunnelRequest{Principal: []byte(client.Principal), Remote: client.Remote, Listener: client.Listener, IsNode: client.IsNode}
+	for _, name := range client.Groups.Names() {
+		q.Groups = append(q.Groups, []byte(name))
+	}
 	if p := client.Password; p != nil {
 		q.User = []byte(p.User)
 		q.StoredKey = []byte(p.StoredKey)
@@ -42,6 +47,11 @@ func newTunnelRequest(client kafka.Direct) tunnelRequest {
 
 func (q *tunnelRequest) client() kafka.Direct {
 	client := kafka.Direct{Principal: string(q.Principal), Remote: q.Remote, Listener: q.Listener, IsNode: q.IsNode}
+	var groups []string
+	for _, name := range q.Groups {
+		groups = append(groups, string(name))
+	}
+	client.Groups = access.NewGroups(groups)
 	if len(q.User) > 0 {
 		client.Password = &message.Login{SCRAMUser: message.SCRAMUser{User: string(q.User), Mechanism: q.Mechanism},
 			StoredKey: string(q.StoredKey)}
@@ -53,6 +63,9 @@ func (q *tunnelRequest) client() kafka.Direct {
 type tunnelReply struct {
 	// Refusal is empty if the connection is served.
 	Refusal string
+	// HasGroups confirms the request's groups. An older node ignores them, and would miss their
+	// denies. The reply is proof of its release, unlike the metadata just after a rollback.
+	HasGroups bool `json:",omitempty"`
 }
 
 const (
@@ -81,7 +94,7 @@ func (l *ConsoleLogin) dialKafka(ctx context.Context, remote netip.AddrPort, add
 		return nil, login.ErrEnded
 	}
 	return n.dialDirect(ctx, kafka.Direct{Principal: l.Principal, Remote: remote, Password: l.proven.Password,
-		Listener: n.config.Listeners[n.listenerIndex(l.proven.Realm)].Name}, address)
+		Groups: l.proven.Groups, Listener: n.config.Listeners[n.listenerIndex(l.proven.Realm)].Name}, address)
 }
 
 // dialAsNode returns a connection with all rights, for work that the node does by itself.
@@ -155,6 +168,8 @@ func (n *Node) openTunnel(ctx context.Context, to message.NodeID, client kafka.D
 		err = errors.New("it does not answer")
 	case err == nil && reply.Refusal != "":
 		err = errors.New(reply.Refusal)
+	case err == nil && client.Groups != nil && !reply.HasGroups:
+		err = errors.New("its release cannot apply the ACLs of your groups: upgrade it")
 	case err == nil:
 		return conn, nil
 	}
@@ -184,7 +199,7 @@ func (n *Node) serveTunnel(conn net.Conn) {
 	if err == nil {
 		err = n.serveDirect(conn, request.client())
 	}
-	var reply tunnelReply
+	reply := tunnelReply{HasGroups: len(request.Groups) > 0}
 	if err != nil {
 		reply.Refusal = err.Error()
 	}

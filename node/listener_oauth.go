@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
+	"github.com/troupe-broker/troupe/sdk/vitals"
 	"github.com/troupe-broker/troupe/transport/kafka/auth"
 )
 
@@ -40,6 +41,7 @@ func (c *Config) readOAuth(l setting.Layers, one *Listener, module loginModule, 
 	o.Issuer, _ = get("sasl.oauthbearer.expected.issuer")
 	o.SubClaim, _ = get("sasl.oauthbearer.sub.claim.name")
 	o.ScopeClaim, _ = get("sasl.oauthbearer.scope.claim.name")
+	o.GroupsClaim, _ = get(setting.GroupsClaim)
 	address, as := get("sasl.oauthbearer.jwks.endpoint.url")
 	if address == "" {
 		if signed || module.Class == "" || audience != "" || o.Issuer != "" {
@@ -86,4 +88,18 @@ func unsignedOAuth(o auth.OAuth, module loginModule) (auth.Mechanism, error) {
 		o.ClockSkew = time.Duration(millis) * time.Millisecond
 	}
 	return auth.OAuthBearer(o), nil
+}
+
+// tokens returns the kind of tokens that the listener takes; empty if it takes none.
+func (l Listener) tokens() vitals.TokenKind {
+	if !l.realm().TakesTokens() {
+		return ""
+	}
+	switch o := l.sasl.Tokens(); {
+	case o.ReadsGroups():
+		return vitals.TokensWithGroups
+	case o.Keys == nil:
+		return vitals.UnsignedTokens
+	}
+	return vitals.SignedTokens
 }

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
 // A setting that keeps somebody out has an effect, or the node does not start. The checks in this
@@ -29,8 +31,38 @@ func (c *Config) checkProtections(l setting.Layers) error {
 				port.Name, strings.ToLower(port.Name), mapped)
 		}
 	}
+	if err := c.checkGroups(l); err != nil {
+		return err
+	}
 	c.noteUnusedProtections(l)
 	return c.checkBetweenNodes(l, protocols)
+}
+
+// checkGroups refuses a group among the super users, and a claim of groups that no listener reads.
+// Without the claim, such a super user has always been accepted and has never matched.
+func (c *Config) checkGroups(l setting.Layers) error {
+	for _, principal := range setting.SuperUsers(l.Text("super.users")) {
+		if !strings.HasPrefix(principal, message.GroupPrefix) {
+			continue
+		}
+		problem := fmt.Errorf("super.users accepts no group: list users, or give %s ACLs", principal)
+		if l.ReadsGroups() {
+			return problem
+		}
+		c.note("%v", problem)
+	}
+	takes := func(kind vitals.TokenKind) bool {
+		return slices.ContainsFunc(c.openListeners(), func(open Listener) bool { return open.tokens() == kind })
+	}
+	switch {
+	case !l.ReadsGroups() || takes(vitals.TokensWithGroups):
+	case takes(vitals.UnsignedTokens):
+		c.noteUnused(setting.GroupsClaim, "unsigned tokens give no groups")
+	default:
+		return fmt.Errorf("%s would have no effect, since no listener that it applies to takes tokens: "+
+			"add OAUTHBEARER to sasl.enabled.mechanisms", setting.GroupsClaim)
+	}
+	return nil
 }
 
 // openListeners returns the listeners for Kafka clients, and the other ports that are switched on.

@@ -31,8 +31,8 @@ const (
 	// topics that can return.
 	Level6
 	// Level7 has the refill of damaged segments, a topic ID for each name, transactions that pass a
-	// deleted topic, short-lived deleted topics, and static members and warm-up tasks of streams
-	// groups.
+	// deleted topic, short-lived deleted topics, static members and warm-up tasks of streams
+	// groups, and the groups of a setting's authors.
 	Level7
 
 	// NewestLevel is the level of this program.

@@ -160,3 +160,9 @@ type QuotaOp struct {
 	Value  float64
 	Remove bool
 }
+
+// GroupPrefix begins the principal of a group, whose members the identity provider knows.
+const GroupPrefix = "Group:"
+
+// IsForGroup reports whether the rule's principal is a group.
+func (a *ACL) IsForGroup() bool { return strings.HasPrefix(a.Principal, GroupPrefix) }

@@ -126,7 +126,25 @@ func (r *reader) readRules(ctx context.Context) (err error) {
 	if err == nil && !r.exports && r.settingsFrom == nil {
 		r.state.Policy = security.FindPolicy(ctx, r.Kafka, r.state.Rules)
 	}
+	if err == nil {
+		r.noteUnmatchedGroups(ctx)
+	}
 	return err
+}
+
+// noteUnmatchedGroups warns of the ACLs for groups in the files, or in an export.
+func (r *reader) noteUnmatchedGroups(ctx context.Context) {
+	var at manifest.Place
+	var rules []security.Rule
+	if i := slices.IndexFunc(r.files.ACLs, func(a manifest.ACL) bool { return a.Rule.IsForGroup() }); i >= 0 {
+		at = r.files.ACLs[i].Place
+		rules = append(rules, r.files.ACLs[i].Rule)
+	} else if r.exports {
+		rules = r.state.Rules
+	}
+	if warning := security.GroupWarning(ctx, r.Kafka, rules); warning != "" {
+		r.note(at, "%s", warning)
+	}
 }
 
 func (r *reader) readQuotas(ctx context.Context) (err error) {

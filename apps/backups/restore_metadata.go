@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/apps/security"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/persistence/backup"
 	"github.com/troupe-broker/troupe/transport/kafka/restoring"
@@ -35,6 +37,7 @@ func (r *restoration) planAdditions(ctx context.Context) (a additions, err error
 	if r.cluster.AllowsByDefault && len(r.catalog.ACLs) > 0 {
 		r.warnf("this cluster has allow.everyone.if.no.acl.found=true, so every user can use the topics that have no rules")
 	}
+	r.warnOfGroupRules(ctx)
 	if len(r.Topics) > 0 {
 		return r.planForTopics(ctx)
 	}
@@ -64,6 +67,17 @@ func (r *restoration) planAdditions(ctx context.Context) (a additions, err error
 		_, err = r.topicRules(ctx) // it needs an authorizer
 	}
 	return a, err
+}
+
+// warnOfGroupRules warns if the backup has ACLs for groups that the cluster cannot match.
+func (r *restoration) warnOfGroupRules(ctx context.Context) {
+	var rules []security.Rule
+	for _, a := range r.catalog.ACLs {
+		rules = append(rules, security.Rule{Principal: a.Principal})
+	}
+	if warning := security.GroupWarning(ctx, r.client, rules); warning != "" && r.wants(Rules) {
+		r.warnf("%s", strings.TrimSuffix(warning, "."))
+	}
 }
 
 // planForTopics is planAdditions for a restore of single topics.

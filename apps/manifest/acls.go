@@ -41,6 +41,9 @@ func (r *reader) acl(v value) {
 		Prefix: o.get("prefix").isTrue(), Host: o.get("host").name()}
 	if who.key == "user" {
 		t.Principal = "User:" + userName(who)
+		if security.LooksLikeGroup(who.name()) {
+			who.fail("%s would be the name of a user: write principal instead of user for a group", who.name())
+		}
 	} else if t.Principal != "" && !strings.Contains(t.Principal, ":") {
 		who.fail("a principal has a type, as in Group:ops: for a user, write user instead of principal")
 	}
@@ -80,6 +83,8 @@ func whyIneffective(rule security.Rule) string {
 	w := security.WordsOf(rule)
 	_, notAddress := netip.ParseAddr(w.Host)
 	switch {
+	case security.LooksLikeGroup(rule.Principal) && security.WhyNobody(rule.Principal) != "":
+		return security.WhyNobody(rule.Principal)
 	case w.Operation != "all" && !slices.Contains(security.OperationsOn(rule.ResourceType), w.Operation):
 		return w.Operation + " is no operation on a " + w.Resource
 	case w.Name == "*" && rule.Pattern == kmsg.ACLResourcePatternTypePrefixed:

@@ -130,7 +130,7 @@ func groupRules(acls []ACL) (groups [][]security.Rule) {
 
 func (w *writer) acl(rules []security.Rule) {
 	first := rules[0]
-	if user, ok := strings.CutPrefix(first.Principal, "User:"); ok && user != "" {
+	if user, ok := strings.CutPrefix(first.Principal, "User:"); ok && user != "" && !security.LooksLikeGroup(user) {
 		w.name("user", user)
 	} else {
 		w.name("principal", first.Principal)

@@ -175,6 +175,11 @@ func (p *rightsReport) comparePolicies() {
 		p.add(gapACL, "", "Resources without ACLs are open to everyone: set %s=false, as at the source.",
 			name)
 	}
+	at := slices.IndexFunc(p.source.acls, func(a message.ACL) bool { return a.IsForGroup() })
+	if at >= 0 && !here.ReadsGroups() {
+		p.add(gapNote, "", "The source's ACLs for groups such as %q match nobody here, so a deny protects nothing: "+
+			"set %s.", p.source.acls[at].Principal, setting.GroupsClaim)
+	}
 	p.compareSuperUsers(layers)
 }
 

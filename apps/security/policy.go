@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -87,6 +88,10 @@ func (p Policy) Decide(rules []Rule, t Target) ([]Answer, error) {
 	}
 	address, _ := netip.ParseAddr(t.Host)
 	who := access.Client{Principal: t.Principal, Address: access.NormalAddress(address)}
+	who.Groups = access.NewGroups(t.MemberOf)
+	if strings.HasPrefix(t.Principal, message.GroupPrefix) { // a member without own rules
+		who.Principal = ""
+	}
 	answers := []Answer{}
 	for _, op := range t.Operations {
 		d := p.decider.Decide(img, who, access.Action{Operation: op, Type: t.Kind, Name: t.Name})
@@ -125,22 +130,25 @@ func (p Policy) Decider(rules []Rule) (allows func(principal string, a Action) b
 	}, err
 }
 
-// Test reads the cluster's rules and settings, and decides by them.
-func Test(ctx context.Context, client *kgo.Client, t Target) ([]Answer, error) {
+// Test reads the cluster's rules and settings, and decides by them. note is about groups, and may
+// be empty.
+func Test(ctx context.Context, client *kgo.Client, t Target) (answers []Answer, note string, err error) {
 	rules, err := ListRules(ctx, client, t.Applicable())
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	policy, err := LoadPolicy(ctx, client)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	if policy.HidesDefault && len(rules) == 0 {
 		all, err := ListRules(ctx, client, AnyRule())
 		if err != nil {
-			return nil, err
+			return nil, "", err
 		}
 		policy = policy.probe(ctx, client, all, !policy.HidesSuperUsers && len(policy.SuperUsers) == 0)
 	}
-	return policy.enforced().Decide(rules, t)
+	t.MemberOf, note = t.memberships(ctx, client, rules)
+	answers, err = policy.enforced().Decide(rules, t)
+	return answers, note, err
 }

@@ -2,7 +2,6 @@ package security
 
 import (
 	"context"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -37,7 +36,7 @@ func WordsOf(a Rule) Words {
 	if a.ResourceType == kmsg.ACLResourceTypeTransactionalId {
 		resource = "txn"
 	}
-	return Words{access.Word(a.Permission), strings.TrimPrefix(a.Principal, "User:"), access.Word(a.Operation), resource, a.Name,
+	return Words{access.Word(a.Permission), ShortPrincipal(a.Principal), access.Word(a.Operation), resource, a.Name,
 		access.Word(a.Pattern), a.Host}
 }
 

@@ -15,7 +15,11 @@ import (
 // Target is a user, operations and a resource, as people write them. The errors of its methods are
 // errors of that input.
 type Target struct {
-	Principal  string
+	Principal string
+	// HasType is set if USER is a principal with its type, such as Group:ops.
+	HasType bool
+	// MemberOf has the user's groups, for a decision. An element may be a list with commas.
+	MemberOf   []string
 	Operations []kmsg.ACLOperation
 	Kind       kmsg.ACLResourceType
 	Name       string
@@ -30,8 +34,7 @@ type Target struct {
 
 // Parse reads USER OPERATIONS RESOURCE [NAME].
 func (t *Target) Parse(args ...string) error {
-	t.Principal = Principal(args[0])
-	if err := t.ParseResource(args[2:]...); err != nil {
+	if err := cmp.Or(t.ParsePrincipal(args[0]), t.ParseResource(args[2:]...)); err != nil {
 		return err
 	}
 	for name := range strings.SplitSeq(args[1], ",") {
@@ -86,6 +89,9 @@ func (t *Target) ParseResource(args ...string) error {
 // CheckNew refuses a new rule that would match nothing. Wildcards would stand for themselves. No
 // topic has them in its name, but a group or a transactional id may.
 func (t *Target) CheckNew() error {
+	if why := WhyNobody(t.Principal); why != "" {
+		return fmt.Errorf("%s would match nobody: %s", t.Principal, why)
+	}
 	at := strings.IndexAny(t.Name, "*>")
 	switch {
 	case t.Name == "*" && t.Prefix, at == 0 && t.Kind == kmsg.ACLResourceTypeTopic && t.Name != "*":

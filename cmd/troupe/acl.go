@@ -21,7 +21,8 @@ func newACL() *cobra.Command {
 
 // aclArguments explains the arguments that the commands have in common.
 const aclArguments = `
-USER is a name, or * for everybody. OPERATIONS are separated by commas. RESOURCE is topic, group, txn (a transactional id), user or
+USER is a name, or * for everybody. With --principal, Group:NAME stands for the members of a group in OAuth tokens.
+OPERATIONS are separated by commas. RESOURCE is topic, group, txn (a transactional id), user or
 cluster, and all except cluster take a name, or * for all names.
 
   topic    read, write, create, delete, alter, describe, alter-configs, describe-configs
@@ -33,7 +34,10 @@ cluster, and all except cluster take a name, or * for all names.
 all stands for every operation. Allowing read, write, delete or alter also allows describe. A consumer needs read on its topics and
 on its group. A producer needs write on its topics and, with transactions, on its transactional id.`
 
+const principalUsage = "USER is a principal of another type, such as Group:ops"
+
 func targetFlags(c *cobra.Command, t *security.Target) {
+	c.Flags().BoolVar(&t.HasType, "principal", false, principalUsage)
 	c.Flags().BoolVar(&t.Prefix, "prefix", false, "match all names that start with NAME (a prefixed ACL)")
 	c.Flags().StringVar(&t.Host, "host", "", "apply the ACL only to clients with this IP `address`")
 }
@@ -58,6 +62,14 @@ func (p *printer) printACLs(c *cobra.Command, rules []security.Rule) error {
 	})
 }
 
+// printRules is printACLs for rules that are meant to apply.
+func (p *printer) printRules(c *cobra.Command, client *kgo.Client, rules []security.Rule) error {
+	if warning := security.GroupWarning(c.Context(), client, rules); warning != "" {
+		printEscaped(c.ErrOrStderr(), "warning: %s\n", warning)
+	}
+	return p.printACLs(c, rules)
+}
+
 func newACLRule(verb string, permission kmsg.ACLPermissionType) *cobra.Command {
 	var b clientFlags
 	var t security.Target
@@ -71,6 +83,7 @@ func newACLRule(verb string, permission kmsg.ACLPermissionType) *cobra.Command {
 		Long: short + ".\n" + aclArguments,
 		Example: fmt.Sprintf(`  troupe acl %[1]s anna read,write topic orders
   troupe acl %[1]s anna read group billing- --prefix
+  troupe acl %[1]s Group:payments all topic payments. --prefix --principal
   troupe acl %[1]s '*' describe topic '*' --host 192.0.2.7`, verb),
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := t.Parse(args...); err != nil {
@@ -87,7 +100,7 @@ func newACLRule(verb string, permission kmsg.ACLPermissionType) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return b.printACLs(c, rules)
+				return b.printRules(c, client, rules)
 			})
 		},
 	})
@@ -116,7 +129,7 @@ func newACLList() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return b.printACLs(c, rules)
+				return b.printRules(c, client, rules)
 			})
 		},
 	})
@@ -125,8 +138,7 @@ func newACLList() *cobra.Command {
 // aclRemoval has the flags of the command.
 type aclRemoval struct {
 	security.Target
-	permission  string
-	isPrincipal bool
+	permission string
 }
 
 func newACLRemove() *cobra.Command {
@@ -157,7 +169,6 @@ func newACLRemove() *cobra.Command {
 	})
 	targetFlags(c, &r.Target)
 	c.Flags().StringVar(&r.permission, "permission", "any", "remove only ACLs of this type: allow or deny")
-	c.Flags().BoolVar(&r.isPrincipal, "principal", false, "USER is a principal of another type, such as Group:ops")
 	return c
 }
 
@@ -167,14 +178,13 @@ func (r *aclRemoval) filters(args []string) (filters []security.Filter, err erro
 	if err != nil {
 		return nil, fmt.Errorf("--permission %s: write allow or deny", r.permission)
 	}
-	principal := security.Principal(args[0])
-	if r.isPrincipal {
-		principal = args[0]
+	if err := r.ParsePrincipal(args[0]); err != nil {
+		return nil, err
 	}
 	switch len(args) {
 	case 1:
 		f := security.AnyRule()
-		f.Principal = &principal
+		f.Principal = &r.Principal
 		f.Permission = permission
 		if r.Host != "" {
 			f.Host = &r.Host
@@ -187,7 +197,6 @@ func (r *aclRemoval) filters(args []string) (filters []security.Filter, err erro
 	if err := r.Parse(args...); err != nil {
 		return nil, err
 	}
-	r.Principal = principal
 	for _, rule := range r.Rules(permission) {
 		filters = append(filters, security.Exactly(rule))
 	}

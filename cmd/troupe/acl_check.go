@@ -22,6 +22,7 @@ Kafka hides the value of allow.everyone.if.no.acl.found. If the answer depends o
 run the command as another user, who can try it out.
 ` + aclArguments,
 		Example: `  troupe acl test anna write topic orders
+  troupe acl test anna write topic payments.in --member-of payments
   troupe acl test anna read group billing --host 192.0.2.7`,
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := t.Parse(args...); err != nil {
@@ -31,15 +32,20 @@ run the command as another user, who can try it out.
 				return usagef("--host %s is no IP address", t.Host)
 			}
 			return b.withClient(c.Context(), func(client *kgo.Client) error {
-				answers, err := security.Test(c.Context(), client, t)
+				answers, note, err := security.Test(c.Context(), client, t)
 				if err != nil {
 					return err
+				}
+				if note != "" {
+					printEscaped(c.ErrOrStderr(), "warning: %s\n", note)
 				}
 				return b.printAnswers(c, answers)
 			})
 		},
 	})
 	c.Flags().StringVar(&t.Host, "host", "", "the client's IP `address`")
+	c.Flags().StringArrayVar(&t.MemberOf, "member-of", nil, "the `groups` in the user's token, separated by commas")
+	c.Flags().BoolVar(&t.HasType, "principal", false, principalUsage)
 	return c
 }
 

@@ -69,7 +69,7 @@ func (f *consoleFlags) members(c *cobra.Command, log *audit.Log) (all []console.
 		}
 		entry.ReadOnly = entry.ReadOnly || f.readOnly
 		all = append(all, console.Member{Cluster: cluster, Name: entry.Name, Policy: f.file.PolicyOf(entry)})
-		lendsLogin = lendsLogin || cluster.HasOwnLogin() && f.file.OIDC == nil
+		lendsLogin = lendsLogin || (cluster.HasOwnLogin() && f.file.OIDC == nil)
 		return nil
 	}
 	for _, entry := range f.file.Clusters {

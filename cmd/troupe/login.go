@@ -33,6 +33,7 @@ type loginFlags struct {
 	user      string
 	mechanism string
 	password  passwordSource
+	token     tokenFlags
 }
 
 func (l *loginFlags) flags(c *cobra.Command) {
@@ -41,6 +42,7 @@ func (l *loginFlags) flags(c *cobra.Command) {
 	f.BoolVar(&l.tls, "tls", false, "connect with TLS; implied by the certificate flags")
 	f.StringVar(&l.ca, "ca", "", "CA certificate `file` for verifying brokers; defaults to the system's CAs")
 	f.StringVar(&l.mechanism, "mechanism", "", "SASL mechanism: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512 (the default)")
+	l.token.flags(c)
 	l.identityFlags(c)
 }
 
@@ -128,8 +130,8 @@ func (l *loginFlags) properties(c *cobra.Command) (map[string]string, error) {
 	set("ssl.certificate.location", l.cert)
 	set("ssl.key.location", l.key)
 	set("sasl.mechanism", strings.ToUpper(l.mechanism))
-	if l.user == "" {
-		return all, nil
+	if l.user == "" || l.token.isGiven() {
+		return all, l.token.addProperties(c, all, l.user)
 	}
 	password, err := l.password.read(c, fmt.Sprintf("password of %s", l.user), false)
 	if err != nil {
@@ -152,7 +154,8 @@ func refusalRemedy(client *kgo.Client, err error) (remedy string, certain bool) 
 	switch {
 	case errors.Is(err, sdk.ErrNoToken):
 		// An issuer that is down may return.
-		return "check sasl.oauthbearer.token.endpoint.url, and the options for it in sasl.jaas.config", false
+		return "check sasl.oauthbearer.token.endpoint.url, and the options for it in sasl.jaas.config, " +
+			"or the flags --token-*", false
 	case clientconfig.LacksSecret(err):
 		// A source of keys may return too.
 		return "this machine cannot prepare the login", false

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -14,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/troupe-broker/troupe/internal/client/clientconfig"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
 
@@ -78,6 +80,8 @@ func registryLogin(properties map[string]string) map[string]string {
 		case "sasl.username":
 			own["schema.registry.basic.auth.credentials.source"] = "USER_INFO"
 			own["schema.registry.basic.auth.user.info"] = value + ":" + properties["sasl.password"]
+		case "sasl.oauthbearer.token.endpoint.url":
+			maps.Copy(own, clientconfig.RegistryTokenProperties(properties))
 		case "ssl.endpoint.identification.algorithm":
 			own["schema.registry.ssl.protocol"] = "TLSv1.3" // the highest version, which restricts nothing
 		case "ssl.ca.location", "ssl.certificate.location", "ssl.key.location":

@@ -33,6 +33,8 @@ type clusterFacts struct {
 	topics    map[string]settingMap // of the topics whose settings could be read
 	hot       []HotPartition
 	mirrors   []protocol.MirrorStatus
+	// groupsWithRules are principals such as Group:ops.
+	groupsWithRules []string
 	// clientFindings are those about groups and transactions.
 	clientFindings []Finding
 	skipped        []SkippedCheck
@@ -99,6 +101,7 @@ func (f *clusterFacts) askNodes(ctx context.Context, c *Client, reports []NodeVi
 	if !f.hasNoController() {
 		asked.Go(func() { groups = diagnoseClients(ctx, f, "groups", c.groupFindings) })
 		asked.Go(func() { transactions = diagnoseClients(ctx, f, "transactions", c.transactionFindings) })
+		asked.Go(func() { f.groupsWithRules = groupsWithRules(ctx, c.kafka) })
 		asked.Go(func() { f.mirrors, mirrorsErr = c.gatherMirrors(ctx, f.Cluster) })
 		asked.Go(func() {
 			// A node that does not report is listed for its other checks.

@@ -132,7 +132,19 @@ type Port struct {
 	Login bool `json:"login"`
 	// ConsoleLogin is set for an HTTP port whose console asks for a login, whatever /metrics does.
 	ConsoleLogin bool `json:"console_login,omitempty"`
+	// Tokens is empty if the port takes no OAuth tokens, or if the node's release is before 0.7.
+	Tokens TokenKind `json:"tokens,omitempty"`
 }
+
+// TokenKind is how a port treats OAuth tokens.
+type TokenKind string
+
+// The kinds of tokens.
+const (
+	UnsignedTokens   TokenKind = "unsigned"
+	SignedTokens     TokenKind = "signed"
+	TokensWithGroups TokenKind = "signed-with-groups"
+)
 
 // Process is what the node's process uses. A value that the system does not report is 0.
 type Process struct {

@@ -67,6 +67,11 @@ func (w *connection) request(q kmsg.Request, version int16) kmsg.Response {
 	return resp
 }
 
+func (w *connection) logIn(token string) {
+	w.request(&kmsg.SASLHandshakeRequest{Mechanism: "OAUTHBEARER"}, 1)
+	w.request(&kmsg.SASLAuthenticateRequest{SASLAuthBytes: []byte("n,,\x01auth=Bearer " + token + "\x01\x01")}, 1)
+}
+
 // describe returns what a response reveals: errors, names, authorized operations, and which lists
 // are empty.
 func describe(resp kmsg.Response) string {

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/issuer"
 )
 
 var (
@@ -35,7 +36,29 @@ func TestEveryRequestNeedsItsRights(t *testing.T) {
 		address = broker.Serve(t, map[string]string{"authorizer.class.name": "acl", "allow.everyone.if.no.acl.found": "true", "offsets.topic.num.partitions": "3",
 			"transaction.state.log.num.partitions": "3", "log.level": "error"})
 	}
-	r := &run{t: t, admin: dial(t, address, adminHost), address: address}
+	(&run{t: t, admin: dial(t, address, adminHost), address: address}).compare()
+}
+
+// TestAGroupsRuleAppliesToItsMember gives the same rights to a group. The tokens name the user of
+// the recording.
+func TestAGroupsRuleAppliesToItsMember(t *testing.T) {
+	if *target != "" {
+		t.Skip("only Troupe reads groups")
+	}
+	t.Parallel()
+	tokens := issuer.New(t)
+	address := broker.Serve(t, map[string]string{"authorizer.class.name": "acl", "log.level": "error",
+		"allow.everyone.if.no.acl.found": "true", "offsets.topic.num.partitions": "3",
+		"transaction.state.log.num.partitions": "3", "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT",
+		"sasl.enabled.mechanisms": "OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url": tokens.Keys,
+		"sasl.oauthbearer.groups.claim.name": "groups"})
+	r := &run{t: t, admin: dial(t, address, adminHost), address: address, token: tokens.Token("ANONYMOUS", "a", "team")}
+	r.admin.logIn(tokens.Token("ANONYMOUS"))
+	r.compare()
+}
+
+func (r *run) compare() {
+	t := r.t
 	r.prepare()
 	r.checkComplete()
 	var lines []string
@@ -72,6 +95,8 @@ type run struct {
 	t       *testing.T
 	admin   *connection
 	address string
+	// token is the client's, whose rights are then those of Group:team; empty: it does not log in.
+	token string
 }
 
 // prepare gives all rights to the administrator, and creates the topics of the coordinators.
@@ -122,7 +147,14 @@ func (r *run) runCase(i int) (lines []string) {
 		var rules []kmsg.CreateACLsRequestCreation
 		for _, on := range rights {
 			on.name = n.resolve(on.name)
-			rules = append(rules, on.rule(clientHost))
+			rule := on.rule(clientHost)
+			if r.token != "" {
+				rule.Principal = "Group:team"
+			}
+			rules = append(rules, rule)
+		}
+		if r.token != "" {
+			client.logIn(r.token)
 		}
 		r.createACLs(rules)
 		text := n.hide(describe(client.request(q, c.version)))

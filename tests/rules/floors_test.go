@@ -40,6 +40,8 @@ const (
 	messages = "actors/message(/.*)?"
 	// schemaFormats matches the packages for schemas that broker and client share.
 	schemaFormats = "internal/format/schemas/.*"
+	// claims matches the reader of the claims in tokens.
+	claims = "internal/format/claim"
 	// memoryShares matches the table that divides a memory limit.
 	memoryShares = "internal/memory/shares"
 	// shared matches what both the broker and its clients may import.
@@ -78,7 +80,7 @@ var layers = []layer{
 		allowed: []string{storedValues, "persistence/(index|remote)", messages, "actors/broker/(image|access)",
 			"actors/jetstream/(admission|batches|config|consumer|content|copying)", "internal/placement",
 			"actors/coordinator/(brain|membership|sharegroup|streamsgroup)", "internal/sorted", "internal/format/when",
-			schemaFormats, "internal/protocol", "actors/registry/(catalog|catalogview|validation)"},
+			schemaFormats, claims, "internal/protocol", "actors/registry/(catalog|catalogview|validation)"},
 		forbidden: append(environment, "sync", "sync/atomic"), actor: true},
 	{name: "actors", packages: []string{"actors/.+"},
 		allowed: []string{"persistence/.*", messages, "actors/stage", "own state machines", "actors/broker/image",
@@ -86,7 +88,7 @@ var layers = []layer{
 			schemaFormats, "internal/protocol", "actors/registry/(catalog|catalogview|validation)"},
 		forbidden: append(environment, "sync", "sync/atomic"), actor: true},
 	{name: "logins", packages: []string{"transport/login"},
-		allowed: []string{messages, "actors/broker/(image|access)", "transport/audit", "transport/kafka/auth"}},
+		allowed: []string{messages, claims, "actors/broker/(image|access)", "transport/audit", "transport/kafka/auth"}},
 	{name: "transport", packages: []string{"transport/.+"},
 		allowed: []string{shared, storedValues, "persistence/(vfs|snapshot|bufpool)", messages,
 			"actors/stage", "actors/broker/(image|access)", "transport/(audit|login|sockets)", "transport/nats/rights",
@@ -113,12 +115,14 @@ var layers = []layer{
 	{name: "callers", packages: []string{"apps/callers"}, allowed: []string{clients}},
 	{name: "proxy", packages: []string{"apps/proxy"},
 		allowed: []string{clients, "apps/callers", "persistence/record", "transport/audit"}},
+	{name: "standalone console", packages: []string{"apps/console/standalone"},
+		allowed: []string{clients, "apps/console(/.*)?", "apps/callers", "transport/(audit|nats/rights)"}},
 	{name: "console", packages: []string{"apps/console(/.*)?"},
 		allowed: []string{clients, connectors, "persistence/record", "apps/console/.*", "apps/security",
 			"apps/callers", "apps/recordfile", "docs", "transport/audit", "actors/broker/access"}},
 	{name: "backups", packages: []string{"apps/backups"},
 		allowed: []string{clients, storedValues, "persistence/(objstore|remote)", messages, "actors/jetstream/config",
-			"actors/share/delivery", "transport/kafka/(cut|restoring|mirroring)"}},
+			"actors/share/delivery", "transport/kafka/(cut|restoring|mirroring)", "apps/security"}},
 	{name: "decisions of mirrors", packages: []string{"apps/mirror/(promotion|readiness|rejoin)"},
 		allowed: []string{messages, "internal/protocol", "persistence/subject"}, forbidden: environment, actor: true},
 	{name: "mirrors", packages: []string{"apps/mirror"},

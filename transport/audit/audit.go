@@ -48,6 +48,8 @@ type Client struct {
 	Listener string
 	// Principal is like "User:alice". It is not used before a login.
 	Principal string
+	// Groups are in the line of a login.
+	Groups *access.Groups
 	// Remote is the client's address, with or without its port.
 	Remote string
 	// ID is the name that the client gives itself; empty if it has none.
@@ -97,8 +99,12 @@ func (l *Log) LoggedIn(who Client) {
 		return
 	}
 	source := slog.String("principal", shorten(who.Principal))
+	attributes := []any{source, "remote", who.Remote, "listener", who.Listener}
+	if who.Groups != nil {
+		attributes = append(attributes, "groups", shorten(strings.Join(who.Groups.Names(), ",")))
+	}
 	l.record(&l.logins, event{slog.LevelInfo, loggedIn, source.Value.String(), who.Listener, who.host()}, source.Key,
-		source, "remote", who.Remote, "listener", who.Listener)
+		attributes...)
 }
 
 // LoginFailed records that a client was not authenticated. user is the name that it has given,

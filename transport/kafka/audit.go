@@ -11,6 +11,7 @@ import (
 // auditClient returns the connection's client for the audit log.
 func (k *connection) auditClient() audit.Client {
 	who := audit.Client{Listener: k.opts.Listener, Principal: k.principal, Remote: k.clientConn.Remote(), ID: k.clientID}
+	who.Groups = k.groups
 	if k.opts.direct != nil {
 		who.Listener = DirectListener
 	}

@@ -15,8 +15,8 @@ import (
 // Handlers check here what their client may do (S121, S122). Without an authorizer everything is
 // allowed.
 
-// accessCache has the decisions about a connection's client. They hold until an ACL or the
-// principal changes.
+// accessCache has the decisions about a connection's client. They hold until an ACL, the
+// principal or its groups change.
 type accessCache struct {
 	client    access.Client
 	rules     image.ACLVersion
@@ -50,11 +50,13 @@ func (k *connection) decide(img *image.Image, a access.Action) access.Decision {
 }
 
 // currentAccess returns the connection's cache, empty if it was for other ACLs or another
-// principal.
+// login.
 func (k *connection) currentAccess(img *image.Image) *accessCache {
 	s := &k.access
-	if s.rules != img.ACLVersion() || s.client.Principal != k.principal || s.decisions == nil {
-		client := access.Client{Principal: k.principal, Address: access.RemoteAddress(k.clientConn.Remote())}
+	isSameLogin := s.client.Principal == k.principal && s.client.Groups == k.groups
+	if s.rules != img.ACLVersion() || !isSameLogin || s.decisions == nil {
+		client := access.Client{Principal: k.principal, Groups: k.groups,
+			Address: access.RemoteAddress(k.clientConn.Remote())}
 		*s = accessCache{client: client, rules: img.ACLVersion(), decisions: map[access.Action]access.Decision{}}
 	}
 	return s

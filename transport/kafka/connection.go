@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
@@ -62,6 +63,8 @@ type connection struct {
 	clientID string
 	// principal is whom the client has been authenticated as.
 	principal string
+	// groups come from the client's last token.
+	groups *access.Groups
 	// login authenticates the client with SASL; nil on a listener without it.
 	login *auth.Authenticator
 	// owner is nil until the client has logged in with SASL.
@@ -147,6 +150,9 @@ func newConnection(conn ClientConn, opts Options, v *versionTable) func() stage.
 		k := &connection{clientConn: conn, opts: opts, versions: v, principal: cmp.Or(opts.principal, anonymous), pendingAsks: map[stage.RequestID]pendingAsk{}}
 		if opts.SASL != nil {
 			k.login = auth.New(opts.SASL)
+		}
+		if opts.direct != nil {
+			k.groups = opts.direct.Groups
 		}
 		if opts.direct != nil && opts.direct.Password != nil {
 			k.login = auth.Resume(*opts.direct.Password)
@@ -405,6 +411,7 @@ func (k *connection) flushResponses(c stage.Context) {
 // sendResponse sends one response, or closes the connection if the request was refused.
 func (k *connection) sendResponse(c stage.Context, r *Request) {
 	k.withholdFromDeleted(c, r)
+	k.withholdFromExpired(c, r)
 	if r.closeReason != nil {
 		k.opts.Metrics.Refused(r.Key)
 		if r.closeReason == auth.ErrExpired { // usual with clients that cannot authenticate again

@@ -48,13 +48,16 @@ func onCreateDelegationToken(c stage.Context, r *Request, q *kmsg.CreateDelegati
 		if q.OwnerPrincipalType != nil && *q.OwnerPrincipalType != userType {
 			code = message.InvalidPrincipalType
 		}
-		create := access.Action{Operation: kmsg.ACLOperationCreateTokens, Type: kmsg.ACLResourceTypeUser, Name: t.Owner}
+		create := createsTokens(t.Owner)
 		if t.Owner != t.Requester && code == message.OK {
 			code = r.conn.check(c, r.Image, r.Key, create)
 		}
 		if code == message.OK {
 			code = r.checkActsFor(t.Owner, create)
 		}
+	}
+	if code == message.OK {
+		code = r.conn.checkKeepsGroups(&t)
 	}
 	for _, p := range q.Renewers {
 		if p.PrincipalType != userType && code == message.OK {
@@ -87,6 +90,10 @@ func onCreateDelegationToken(c stage.Context, r *Request, q *kmsg.CreateDelegati
 		}
 		r.Respond(c, resp)
 	})
+}
+
+func createsTokens(owner string) access.Action {
+	return access.Action{Operation: kmsg.ACLOperationCreateTokens, Type: kmsg.ACLResourceTypeUser, Name: owner}
 }
 
 // later adds milliseconds to a time without overflow.

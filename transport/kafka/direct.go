@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
@@ -20,6 +21,7 @@ const DirectListener = "CONSOLE"
 // balancer. Its connection has neither TLS nor SASL, and is otherwise like one to a listener.
 type Direct struct {
 	Principal string
+	Groups    *access.Groups
 	// Remote is the address for access rules, quotas and the audit log.
 	Remote netip.AddrPort
 	// Listener names the listener whose advertised addresses the client gets.

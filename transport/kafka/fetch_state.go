@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
@@ -23,6 +24,7 @@ type fetchState struct {
 	remote     []*remoteRead
 	pace       pacedReader
 	rules      image.ACLVersion     // of the last fetch
+	groups     *access.Groups       // the client's at the last fetch
 	lastDamage string               // the last damage that was logged
 	examined   []*session.Partition // buffer for the next fetch
 	toName     []*session.Partition // buffer for the next fetch
@@ -93,16 +95,18 @@ func watchError(answer any) message.Code {
 	return message.OK
 }
 
-// recheckAccess has the next fetch read all partitions of the session if ACLs have changed since
-// the last one. Partitions without new records may be among those that the client may no longer
-// read.
+// recheckAccess has the next fetch read all partitions of the session if ACLs or the client's
+// groups have changed since the last one. Partitions without new records may be among those that
+// the client may no longer read.
 func (k *connection) recheckAccess(img *image.Image) {
 	rd := &k.fetchState
-	if k.opts.policy == nil || rd.rules == img.ACLVersion() {
+	if k.opts.policy == nil || (rd.rules == img.ACLVersion() && rd.groups == k.groups) {
 		return
 	}
 	rd.rules = img.ACLVersion()
+	rd.groups = k.groups
 	for p := range rd.session.All {
+		p.Metadata.Image = nil // its code has the old decision
 		rd.session.Enqueue(p)
 	}
 }

@@ -108,6 +108,7 @@ func (k *connection) decideLogin(c stage.Context, r *Request, token []byte, resp
 	if failed == nil {
 		if k.login.Authenticated() {
 			k.principal = k.login.Principal()
+			k.groups = k.login.Groups()
 			k.noteOwner(c, r.Image)
 			k.opts.Audit.LoggedIn(k.auditClient())
 			k.clientConn.Authenticated()

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -43,7 +44,7 @@ func (a authoredChange) check(c stage.Context, then func(c stage.Context, p mess
 		return
 	}
 	client := r.conn.currentAccess(r.Image).client
-	a.author = access.Author{Principal: client.Principal, Address: client.Address}
+	a.author = access.Author{Principal: client.Principal, Address: client.Address, Groups: client.Groups.Names()}
 	a.lookUpTopics(c, func(c stage.Context, found *message.ShareTopicsLookedUp, code message.Code) {
 		p := message.Problem{Code: message.CoordinatorNotAvailable,
 			Message: "The rights to the group's topics cannot be checked without its coordinator. Try again."}
@@ -153,7 +154,24 @@ func (a authoredChange) addAuthors() message.Problem {
 		if len(authors) > 0 && setting.Op(a.Ops[at].Op) != setting.Delete {
 			op = message.ConfigOp{Name: op.Name, Value: new(access.EncodeAuthors(authors))}
 		}
+		if p := a.checkGroupsFit(op); p.Code != message.OK {
+			return p
+		}
 		a.Ops = append(a.Ops, op)
 	}
 	return message.Problem{}
+}
+
+// checkGroupsFit refuses authors whose groups cannot be stored. None may be left out, since a later
+// deny can be for any of them.
+func (a authoredChange) checkGroupsFit(op message.ConfigOp) message.Problem {
+	switch {
+	case op.Value == nil || len(a.author.Groups) == 0:
+		return message.Problem{}
+	case len(*op.Value) > authorsBytesMax:
+		return message.Problem{Code: message.InvalidConfig, Message: fmt.Sprintf("The groups of your token are stored "+
+			"with %s, and exceed %d bytes: use a login with fewer.", op.Name, authorsBytesMax)}
+	}
+	return a.r.Image.Require(message.Level7, "A change of "+strings.TrimPrefix(op.Name, setting.AuthorPrefix)+
+		" by a login with groups")
 }

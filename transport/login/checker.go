@@ -3,11 +3,14 @@ package login
 import (
 	"context"
 	"crypto/x509"
+	"errors"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/format/claim"
 	"github.com/troupe-broker/troupe/transport/audit"
 )
 
@@ -56,7 +59,7 @@ func (l *Login) bindCertificate(realm Realm, chain []*x509.Certificate) {
 // byToken gives the login the principal of a token. It calls admit before it waits.
 func (c *checker) byToken(ctx context.Context, l *Login, realm Realm, given Credentials, admit func() error) error {
 	rules := realm.SASL.Tokens()
-	user, err := rules.User(time.Now(), given.Token)
+	bearer, err := rules.Bearer(time.Now(), given.Token)
 	if err != nil {
 		if err := admit(); err != nil {
 			return err
@@ -66,27 +69,34 @@ func (c *checker) byToken(ctx context.Context, l *Login, realm Realm, given Cred
 			sleep(ctx, tokenKeysPoll)
 		}
 		if keysRead != nil {
-			user, err = rules.User(time.Now(), given.Token)
+			bearer, err = rules.Bearer(time.Now(), given.Token)
 		}
 	}
 	if err != nil {
-		c.audit.LoginFailed(c.client(given, ""), user, "OAUTHBEARER: "+err.Error())
+		c.audit.LoginFailed(c.client(given, ""), bearer.User, "OAUTHBEARER: "+err.Error())
 		sleep(ctx, realm.SASL.FailureDelay)
+		if cause, isOfGroups := errors.AsType[claim.GroupsError](err); isOfGroups {
+			return ErrToken + ": " + Refusal(cause)
+		}
 		return ErrToken
 	}
-	l.Principal = "User:" + user
+	l.Principal = "User:" + bearer.User
+	l.Groups = bearer.Groups
 	l.token = given.Token
 	l.proofs = append(l.proofs, l.tokenProof(realm))
-	c.audit.LoggedIn(c.client(given, l.Principal))
+	who := c.client(given, l.Principal)
+	who.Groups = l.Groups
+	c.audit.LoggedIn(who)
 	return nil
 }
 
 // tokenProof returns the function that reports whether the login's token gives its principal in a
-// realm. That ends when the token expires or loses its key.
+// realm, and no other groups. That ends when the token expires or loses its key.
 func (l *Login) tokenProof(realm Realm) func() bool {
 	return func() bool {
-		user, err := realm.SASL.Tokens().User(time.Now(), l.token)
-		return err == nil && "User:"+user == l.Principal
+		bearer, err := realm.SASL.Tokens().Bearer(time.Now(), l.token)
+		return err == nil && "User:"+bearer.User == l.Principal &&
+			(bearer.Groups == nil || slices.Equal(bearer.Groups.Names(), l.Groups.Names()))
 	}
 }
 

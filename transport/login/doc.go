@@ -18,7 +18,7 @@
 // session needs a password that the port accepts, or a token that it accepts for the same
 // principal. NATS does not accept tokens. If the port requires neither, the session keeps its
 // principal. A port on localhost also needs a browser or proxy on the node's machine, unless
-// console.hosts is set.
+// console.hosts is set. NATS clients have no groups, so a session with groups cannot become one.
 //
 // # Revocation
 //

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
@@ -58,6 +59,8 @@ func FromRequest(r *http.Request) Credentials {
 // Login is a principal that has been proven. It ends after its lifetime, or when it is not valid.
 type Login struct {
 	Principal string
+	// Groups come from a token; nil for other proofs.
+	Groups *access.Groups
 	// Lifetime is connections.max.reauth.ms for a password; 0: there is no limit.
 	Lifetime time.Duration
 	// Password is what other nodes check the login by; nil for other proofs.

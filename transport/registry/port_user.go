@@ -46,7 +46,7 @@ func (u *user) logIn() error {
 			u.port.logins.release(address, 1)
 		}
 	}()
-	u.client.Principal = ""
+	u.client = access.Client{Address: u.client.Address}
 	proven, err := u.port.opts.Login(u.request, func() error {
 		if err := u.port.logins.tryTake(u.client.Address.String(), 1); err != nil {
 			return err
@@ -57,6 +57,7 @@ func (u *user) logIn() error {
 	switch refusal, isRefusal := errors.AsType[login.Refusal](err); {
 	case err == nil:
 		u.client.Principal = proven.Principal
+		u.client.Groups = proven.Groups
 	case refusal == login.ErrCertificate:
 		return subjects.Errorf(Forbidden, "The certificate gives no user: see ssl.principal.mapping.rules")
 	case isRefusal:

@@ -5,6 +5,7 @@ package access
 import (
 	"maps"
 	"net/netip"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -18,6 +19,8 @@ type Policy struct {
 	superUsers map[string]bool
 	// allowByDefault is for resources that no ACL applies to.
 	allowByDefault bool
+	// static has the settings of the node's own configuration.
+	static setting.Values
 }
 
 // NewPolicy returns the policy of a broker, nil if authorizer.class.name is not set.
@@ -26,10 +29,16 @@ func NewPolicy(l setting.Layers) *Policy {
 		return nil
 	}
 	p := &Policy{superUsers: map[string]bool{}, allowByDefault: l.Bool("allow.everyone.if.no.acl.found")}
+	p.static = l.Static
 	for _, u := range setting.SuperUsers(l.Text("super.users")) {
-		p.superUsers[u] = true
+		p.superUsers[u] = !strings.HasPrefix(u, message.GroupPrefix)
 	}
 	return p
+}
+
+// ReadsGroups reports whether logins at this node can have groups. It is not for each request.
+func (p *Policy) ReadsGroups() bool {
+	return p != nil && setting.Layers{Static: p.static}.ReadsGroups()
 }
 
 // IsSuperUser reports whether a principal is in super.users. Without a policy, none is.
@@ -52,6 +61,9 @@ type Client struct {
 	Principal string
 	// Address is the client's IP address, as NormalAddress returns it.
 	Address netip.Addr
+	// Groups is nil unless the client has logged in with a signed token. NATS clients never have,
+	// and only they are sent as JSON.
+	Groups *Groups `json:"-"`
 }
 
 // Action is an operation on a resource.
@@ -151,7 +163,8 @@ func isWildcard(a *message.ACL) bool {
 
 // matches reports whether a rule is about the client.
 func (c *Client) matches(a *message.ACL) bool {
-	return (a.Principal == c.Principal || a.Principal == "User:*") && (a.Host == "*" || c.hasAddress(a.Host))
+	isNamed := a.Principal == c.Principal || a.Principal == "User:*" || c.Groups.include(a.Principal)
+	return isNamed && (a.Host == "*" || c.hasAddress(a.Host))
 }
 
 // Concerns reports whether a rule is about the client and covers an operation, on whatever

@@ -15,6 +15,8 @@ import (
 type Author struct {
 	Principal string     `json:"principal"`
 	Address   netip.Addr `json:"address"`
+	// Groups were in the user's token at that time. They need Level7.
+	Groups []string `json:"groups,omitempty"`
 	// Topics are those of the group that the user could read at that time.
 	Topics []string `json:"topics,omitempty"`
 }
@@ -35,7 +37,8 @@ func DecodeAuthors(stored string) (all []Author) {
 
 // AuthorMay reports whether an author may do something to a topic now.
 func (p *Policy) AuthorMay(img *image.Image, a Author, op kmsg.ACLOperation, topic string) bool {
-	return p.Decide(img, Client{a.Principal, a.Address}, Action{op, kmsg.ACLResourceTypeTopic, topic}).Allowed
+	who := Client{Principal: a.Principal, Address: a.Address, Groups: NewGroups(a.Groups)}
+	return p.Decide(img, who, Action{op, kmsg.ACLResourceTypeTopic, topic}).Allowed
 }
 
 // AuthorMustRead reports whether the author of a setting needs the right to read the topics of a

@@ -125,5 +125,8 @@ func ValueLevel(name, value string) int {
 	if name == DelayMax && number(strings.TrimSpace(value)) < 0 {
 		return 6
 	}
+	if IsAuthor(name) && strings.Contains(value, `"groups":`) { // older nodes miss their denies
+		return 7
+	}
 	return Level(name)
 }

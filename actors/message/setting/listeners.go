@@ -205,3 +205,13 @@ func parseAddress(text string) netip.Addr {
 	}
 	return a.Unmap().WithZone("")
 }
+
+// ReadsGroups reports whether GroupsClaim is set, for all listeners or for one.
+func (l Layers) ReadsGroups() bool {
+	for name, value := range l.Static.values {
+		if strings.HasSuffix(name, GroupsClaim) && strings.TrimSpace(value) != "" {
+			return true
+		}
+	}
+	return false
+}

@@ -16,7 +16,7 @@ var protectiveName = regexp.MustCompile(`^(ssl|sasl|cluster\.tls|max\.connection
 // protectiveWords matches unknown names that can only be meant to keep somebody out.
 var protectiveWords = regexp.MustCompile(`(?i)authori[sz]er|super.?user|client.?auth(entication)?$|` +
 	`^console\.(oidc|roles|mask)|^principal\.build|^listeners?\..*(ssl|sasl)\.|` +
-	`^(ssl|sasl|tls)\..*(crl|ocsp|revocation|audience|issuer|validator|server\.callback|protocols|cipher|\.auth$)`)
+	`^(ssl|sasl|tls)\..*(groups?\.claim|crl|ocsp|revocation|audience|issuer|validator|server\.callback|protocols|cipher|\.auth$)`)
 
 // notProtective matches settings of Kafka and its clients whose names resemble protective ones, and
 // that do not decide who may use a broker.

@@ -11,7 +11,7 @@ var brokerAccess = []Setting{
 		Doc: "Set it to acl, or to the class name of Kafka's authorizer, to enforce ACLs. If it is empty, every " +
 			"client has full access."},
 	{Name: "super.users", Type: String, Default: "", Validator: validateSuperUsers,
-		Doc: "Principals that may do everything: User:NAME, separated by semicolons."},
+		Doc: "Principals that may do everything: User:NAME, separated by semicolons. Groups are not accepted."},
 	{Name: "allow.everyone.if.no.acl.found", Type: Boolean, Default: "false",
 		Doc: "Whether everybody can access resources that no ACL applies to."},
 }

@@ -30,6 +30,9 @@ var brokerSecurity = []Setting{
 		Doc: "Names of the only users who can log in with SCRAM, usually set for one listener. Empty allows all."},
 	{Name: "sasl.oauthbearer.sub.claim.name", Type: String, Default: "sub", Doc: "Claim of a token with the user's name."},
 	{Name: "sasl.oauthbearer.scope.claim.name", Type: String, Default: "scope", Doc: "Claim of a token with its scopes."},
+	{Name: GroupsClaim, Type: String, Default: "", TroupeOnly: true,
+		Doc: "Claim of a signed token with the user's groups, such as groups or realm_access.roles. ACLs for " +
+			"Group:NAME apply to their members. If it is empty, nobody is in a group. See docs/operate/teams.md."},
 	{Name: "sasl.server.max.receive.size", Type: Int, Default: "524288", Min: 1, MinSet: true,
 		Doc: "Maximum size of a request before the client has authenticated."},
 	{Name: "connections.max.reauth.ms", Type: Long, Default: "0",
@@ -75,3 +78,6 @@ var brokerSecurity = []Setting{
 
 // DeletedUserDisconnect is the setting by which a deleted user's Kafka connections end.
 const DeletedUserDisconnect = "deleted.user.disconnect.enable"
+
+// GroupsClaim is the setting by which logins get groups.
+const GroupsClaim = "sasl.oauthbearer.groups.claim.name"

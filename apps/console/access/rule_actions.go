@@ -57,7 +57,8 @@ func planRole(r *web.Request) (*web.Change, error) {
 }
 
 func ruleForm(r *web.Request) (*web.Page, error) {
-	return formPage("Add an ACL", "Use * to match every user or every resource name.", "rules", userField(r),
+	return formPage("Add an ACL", "Use * to match every user or every resource name, and Group:NAME for a group.",
+		"rules", userField(r),
 		web.Field{Name: "permission", Label: "Permission", Kind: web.Choice, Options: web.Options("allow", "deny"), Short: true},
 		web.Field{Name: "operations", Label: "Operations", Required: true, Example: "read, write",
 			Hint: "Those on a topic are " + strings.Join(security.OperationsOn(kmsg.ACLResourceTypeTopic), ", ") + " and all."},
@@ -89,7 +90,7 @@ func (a *addition) add(r *web.Request, args []string, isPrefix bool) error {
 	if args[0] == "" {
 		return web.Invalid("The user is missing. * stands for everybody.")
 	}
-	t := security.Target{Prefix: isPrefix, Host: r.Typed("host")}
+	t := security.Target{Prefix: isPrefix, Host: r.Typed("host"), HasType: security.LooksLikeGroup(args[0])}
 	if err := t.Parse(args...); err != nil {
 		return invalid(err)
 	}
@@ -150,7 +151,7 @@ func planRemoveRule(r *web.Request) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := security.Words{Permission: r.Value("permission"), User: strings.TrimPrefix(*filter.Principal, "User:"),
+	w := security.Words{Permission: r.Value("permission"), User: security.ShortPrincipal(*filter.Principal),
 		Operation: r.Value("operation"), Resource: r.Value("resource"), Name: r.Value("name"), Pattern: r.Value("pattern"), Host: r.Value("host")}
 	i := slices.IndexFunc(rules, func(rule security.Rule) bool { return security.WordsOf(rule) == w })
 	if i < 0 {

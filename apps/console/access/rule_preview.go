@@ -51,6 +51,9 @@ func previewRules(r *web.Request, changed []security.Rule, adds bool) (blocks []
 		blocks = append(blocks, web.Notice{Tone: web.Warning, Title: "This is for everybody",
 			Text: "The user * matches all users, including future users and anonymous clients."})
 	}
+	if warning := security.GroupWarning(r.Context(), r.User.Kafka, changed); adds && warning != "" {
+		blocks = append(blocks, web.Notice{Tone: web.Warning, Title: "The group can be missed", Text: warning})
+	}
 	if policy.AllowsByDefault {
 		blocks = append(blocks, openByDefault())
 	}

@@ -43,7 +43,8 @@ func loadPolicy(r *web.Request) security.Policy {
 
 // userArgument returns the shortest text that commands and forms take for a principal.
 func userArgument(principal string) string {
-	if name := strings.TrimPrefix(principal, "User:"); name != "" && security.Principal(name) == principal {
+	if name := strings.TrimPrefix(principal, "User:"); name != "" && security.Principal(name) == principal &&
+		!security.LooksLikeGroup(name) {
 		return name
 	}
 	return principal
@@ -120,9 +121,9 @@ func rulesTable(r *web.Request, rules []security.Rule, mayRemove bool) *web.Tabl
 		{Name: "User", Cell: func(a security.Rule) web.Cell {
 			name, isUser := strings.CutPrefix(a.Principal, "User:")
 			if !isUser || r.HTTP.Method == http.MethodPost { // a new rule's user may have no page yet
-				return web.Name(name, "")
+				return web.Name(security.ShortPrincipal(a.Principal), "")
 			}
-			return web.Name(name, userURL(name))
+			return web.Name(security.ShortPrincipal(a.Principal), userURL(name))
 		}},
 		{Name: "Access", Searched: true, Cell: func(a security.Rule) web.Cell {
 			w, tone := security.WordsOf(a), web.Good
@@ -176,8 +177,14 @@ func rightsPage(r *web.Request) (*web.Page, error) {
 	page := tabbedPage("Check what a user may do with a resource, and which ACL decides it.")
 	page.Add(&web.Form{IsQuery: true, Submit: "Check", Fields: []web.Field{userField(r), resourceField(r.Value("resource")),
 		{Name: "name", Label: "Name", Value: r.Value("name"), Example: "orders"},
+		{Name: "member-of", Label: "Member of", Value: r.Value("member-of"), Example: "groups in the token"},
 		{Name: "host", Label: "From", Value: r.Value("host"), Example: "any IP address"}}})
-	t := security.Target{Host: r.Typed("host")}
+	t := security.Target{Host: r.Typed("host"), HasType: security.LooksLikeGroup(r.Typed("user"))}
+	var flags []string
+	if groups := r.Typed("member-of"); groups != "" {
+		t.MemberOf = []string{groups}
+		flags = []string{"--member-of", groups}
+	}
 	if r.Typed("user") == "" || r.Value("resource") == "" {
 		// Without a question, this only finds out whether rules can be read.
 		_ = t.ParseResource("cluster") // it is valid
@@ -199,11 +206,14 @@ func rightsPage(r *web.Request) (*web.Page, error) {
 		page.Add(web.Problem("", invalid(err)))
 		return page, nil
 	}
-	answers, err := security.Test(r.Context(), r.User.Kafka, t)
+	answers, note, err := security.Test(r.Context(), r.User.Kafka, t)
 	if err != nil {
 		return withProblem(page, err)
 	}
-	page.Add(answersTable(r, answers), web.Commands("Equivalent command", ruleCommand(r, "test", args, t)))
+	if note != "" {
+		page.Add(web.Notice{Tone: web.Warning, Text: note})
+	}
+	page.Add(answersTable(r, answers), web.Commands("Equivalent command", ruleCommand(r, "test", args, t, flags...)))
 	return page, nil
 }
 
@@ -222,6 +232,9 @@ func answersTable(r *web.Request, answers []security.Answer) *web.Table {
 
 // ruleCommand returns a command of "troupe acl" with the flags for a target.
 func ruleCommand(r *web.Request, verb string, args []string, t security.Target, flags ...string) text.Command {
+	if t.HasType {
+		flags = append(flags, "--principal")
+	}
 	if t.Prefix {
 		flags = append(flags, "--prefix")
 	}

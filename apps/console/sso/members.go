@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/troupe-broker/troupe/internal/format/claim"
 )
 
 // Members are the people who have a role.
@@ -37,9 +39,11 @@ func isWildcard(name string) bool { return strings.Contains(name, "*") }
 // isSameName ignores case. Equal lengths keep out the Kelvin sign, which folds to k.
 func isSameName(a, b string) bool { return a != "" && len(a) == len(b) && strings.EqualFold(a, b) }
 
-// Include reports whether a person is a member. Keycloak puts a slash before the name of a group.
+// Include reports whether a person is a member.
 func (m Members) Include(p *Person) bool {
-	isGroup := func(g string) bool { return slices.Contains(p.Groups, g) || slices.Contains(p.Groups, "/"+g) }
+	isGroup := func(g string) bool {
+		return slices.ContainsFunc(p.Groups, func(own string) bool { return own == g || claim.ShortName(own) == g })
+	}
 	isUser := func(u string) bool { return u == p.Subject || isSameName(u, p.ObjectID) || isSameName(u, p.Email) }
 	return slices.ContainsFunc(m.Groups, isGroup) || slices.ContainsFunc(m.Users, isUser) ||
 		slices.ContainsFunc(m.Domains, func(domain string) bool { return isSameName(domain, p.Domain) })

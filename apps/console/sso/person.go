@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/troupe-broker/troupe/internal/format/claim"
 )
 
 // Person is somebody who has logged in at the provider.
@@ -30,27 +32,14 @@ type Person struct {
 	isFromCognito         bool
 }
 
-type claims map[string]any
-
-// find returns a claim by its name, which may contain dots, or by a path like realm_access.roles.
-func (c claims) find(name string) any {
-	if value := c[name]; value != nil {
-		return value
-	}
-	for i := range name {
-		if inner, isObject := c[name[:i]].(map[string]any); isObject && name[i] == '.' {
-			return claims(inner).find(name[i+1:])
-		}
-	}
-	return nil
-}
+type claims = claim.Set
 
 // claimSources are sets of claims, of which the first with a claim counts.
 type claimSources []claims
 
 func (s claimSources) find(name string) any {
 	for _, c := range s {
-		if value := c.find(name); value != nil {
+		if value := c.Find(name); value != nil {
 			return value
 		}
 	}
@@ -64,7 +53,8 @@ func (s claimSources) text(name string) string {
 
 // isComplete reports whether an ID token makes a request for UserInfo unnecessary.
 func (c *Config) isComplete(identity claims) bool {
-	return identity.find(c.GroupsClaim) != nil && identity.find(cmp.Or(c.UserClaim, "preferred_username")) != nil && identity["email_verified"] != nil
+	return identity.Find(c.GroupsClaim) != nil && identity.Find(cmp.Or(c.UserClaim, "preferred_username")) != nil &&
+		identity["email_verified"] != nil
 }
 
 func (c *Config) describe(s claimSources) (*Person, error) {
@@ -84,9 +74,6 @@ func (c *Config) describe(s claimSources) (*Person, error) {
 	return p, nil
 }
 
-// isTrue also accepts text, which Cognito and Entra ID send for some booleans.
-func isTrue(claim any) bool { return claim == true || claim == "true" || claim == "1" || claim == 1.0 }
-
 // readTenant reads the claims of Entra ID. A guest's idp names another tenant or provider.
 func (p *Person) readTenant(identity claims) {
 	s := claimSources{identity}
@@ -95,13 +82,13 @@ func (p *Person) readTenant(identity claims) {
 		return
 	}
 	p.ObjectID = s.text("oid")
-	p.IsGuest = isTrue(identity["acct"]) || !strings.Contains(cmp.Or(s.text("idp"), tenant), tenant) ||
+	p.IsGuest = claim.IsTrue(identity["acct"]) || !strings.Contains(cmp.Or(s.text("idp"), tenant), tenant) ||
 		strings.Contains(s.text("upn"), "#EXT#")
 }
 
 // readEmail takes the address from the set of claims that vouches for it.
 func (p *Person) readEmail(s claimSources) {
-	isVerified := func(c claims) bool { return isTrue(c["email_verified"]) || isTrue(c["xms_edov"]) }
+	isVerified := func(c claims) bool { return claim.IsTrue(c["email_verified"]) || claim.IsTrue(c["xms_edov"]) }
 	if i := slices.IndexFunc(s, isVerified); i >= 0 {
 		p.Email, _ = s[i]["email"].(string)
 	}
@@ -134,7 +121,7 @@ func (p *Person) readDomain(s claimSources, issuer string) {
 
 // hasOverage reports whether Entra ID has left out the groups because there are too many.
 func (c *Config) hasOverage(s claimSources) bool {
-	return s.find("_claim_names."+c.GroupsClaim) != nil || (c.GroupsClaim == "groups" && isTrue(s.find("hasgroups")))
+	return slices.ContainsFunc(s, func(set claims) bool { return set.OmitsGroups(c.GroupsClaim) })
 }
 
 func (c *Config) groupsNote(s claimSources, groups []string) string {
@@ -156,16 +143,8 @@ func (c *Config) groupsNote(s claimSources, groups []string) string {
 	return note + " Check oidc.groups-claim and oidc.scopes."
 }
 
-// namesIn returns the strings of a list. Some providers send a single group without a list.
-func namesIn(claim any) (names []string) {
-	list, isList := claim.([]any)
-	if !isList {
-		list = []any{claim}
-	}
-	for _, item := range list {
-		if name, _ := item.(string); name != "" {
-			names = append(names, name)
-		}
-	}
+// namesIn returns the texts of a claim. A role only adds rights, so the rest can be left out.
+func namesIn(value any) []string {
+	names, _ := claim.Names(value)
 	return names
 }

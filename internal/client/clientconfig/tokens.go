@@ -132,9 +132,9 @@ func (s settings) readsTokenFiles() bool {
 func (s settings) requestTokens(endpoint *url.URL, login map[string]string, b *Bounds) (tokenSource, error) {
 	config := clientcredentials.Config{
 		TokenURL:     endpoint.String(),
-		ClientID:     cmp.Or(s["sasl.oauthbearer.client.credentials.client.id"], s["sasl.oauthbearer.client.id"], login["clientId"]),
-		ClientSecret: cmp.Or(s["sasl.oauthbearer.client.credentials.client.secret"], s["sasl.oauthbearer.client.secret"], login["clientSecret"]),
-		Scopes:       strings.Fields(cmp.Or(s["sasl.oauthbearer.scope"], login["scope"])),
+		ClientID:     cmp.Or(s[tokenClient], s["sasl.oauthbearer.client.id"], login["clientId"]),
+		ClientSecret: cmp.Or(s[tokenSecret], s["sasl.oauthbearer.client.secret"], login["clientSecret"]),
+		Scopes:       strings.Fields(cmp.Or(s[tokenScope], login["scope"])),
 	}
 	if config.ClientID == "" || config.ClientSecret == "" {
 		return nil, errors.New(`OAUTHBEARER has no client for the token's address: write clientId="ID" clientSecret="SECRET" in sasl.jaas.config`)

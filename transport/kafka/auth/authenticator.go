@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
@@ -66,6 +67,7 @@ type exchange interface {
 type outcome struct {
 	answer []byte
 	user   string
+	groups *access.Groups
 	// claimed is the name that the client has given in this step, also beside an error.
 	claimed string
 	// refusal is not nil if the login has failed, and the client is to get the answer first.
@@ -121,6 +123,8 @@ type Authenticator struct {
 
 	// user is empty until the client has been authenticated once.
 	user string
+	// groups come from the last login.
+	groups *access.Groups
 	// userMechanism is what the user has authenticated with.
 	userMechanism string
 	proof         proof
@@ -140,6 +144,14 @@ func (a *Authenticator) Principal() string {
 		return ""
 	}
 	return "User:" + a.user
+}
+
+// Groups returns the groups in the client's token; nil for other logins.
+func (a *Authenticator) Groups() *access.Groups { return a.groups }
+
+// HasExpired reports whether the client had to authenticate again.
+func (a *Authenticator) HasExpired(now time.Time) bool {
+	return !a.expires.IsZero() && now.After(a.expires)
 }
 
 // Claimed returns the name under which the client has last tried to log in. It is not checked, and
@@ -170,7 +182,7 @@ var ErrExpired = errors.New("the client has not authenticated again within its s
 func (a *Authenticator) Admit(key int16, now time.Time) error {
 	switch a.state {
 	case authenticated:
-		if key != handshakeKey && !a.expires.IsZero() && now.After(a.expires) {
+		if key != handshakeKey && a.HasExpired(now) {
 			return ErrExpired
 		}
 		return nil
@@ -257,6 +269,7 @@ func (a *Authenticator) Step(env *Environment, token []byte) (answer []byte, lif
 		return nil, 0, a.complete(errors.New("the password or token was revoked during the login"))
 	}
 	a.user = o.user
+	a.groups = o.groups
 	a.userMechanism = a.mechanism.Name
 	a.proof = o.proof
 	a.state = authenticated

@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
+
+	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/internal/format/claim"
 )
 
 // OAuth is how tokens of OAUTHBEARER are checked (KIP-255, KIP-768).
@@ -32,9 +35,21 @@ type OAuth struct {
 	ClockSkew time.Duration
 	// SubClaim and ScopeClaim are the claims with the user's name and with the scopes.
 	SubClaim, ScopeClaim string
+	// GroupsClaim is the claim with the user's groups; empty: nobody has any.
+	GroupsClaim string
 	// Scope lists the scopes that a token must have.
 	Scope []string
 }
+
+// Bearer is whom a valid token stands for.
+type Bearer struct {
+	User    string
+	Groups  *access.Groups
+	expires time.Time
+}
+
+// ReadsGroups reports whether tokens can give groups. Unsigned ones do not: anybody can write them.
+func (o *OAuth) ReadsGroups() bool { return o.GroupsClaim != "" && o.Keys != nil }
 
 const oauthBearer = "OAUTHBEARER"
 
@@ -52,21 +67,34 @@ type oauthExchange struct {
 // invalidToken is Kafka's answer to a token that is refused.
 const invalidToken = `{"status":"invalid_token"}`
 
+// tokenRefusal returns the answer to a token that is refused. Only the holder of a valid token
+// gets an error about groups, so the answer can name that cause.
+func tokenRefusal(err error) string {
+	cause, isOfGroups := errors.AsType[claim.GroupsError](err)
+	if !isOfGroups {
+		return invalidToken
+	}
+	quoted, _ := json.Marshal(cause) // it is a text
+	return `{"status":"invalid_token","error_description":` + string(quoted) + "}"
+}
+
 func (e *oauthExchange) step(env *Environment, message []byte) (outcome, error) {
 	id, token, err := parseBearer(message)
 	if err != nil {
 		return outcome{}, err
 	}
-	user, expires, err := e.rules.check(env.Now, token)
+	bearer, err := e.rules.check(env.Now, token)
 	if err != nil {
-		refusal := &Failure{Text: invalidToken, Reason: "OAUTHBEARER: " + err.Error()}
-		return outcome{answer: []byte(invalidToken), claimed: e.rules.claimedUser(token), refusal: refusal}, nil
+		refusal := &Failure{Text: tokenRefusal(err), Reason: "OAUTHBEARER: " + err.Error()}
+		return outcome{answer: []byte(refusal.Text), claimed: e.rules.claimedUser(token), refusal: refusal}, nil
 	}
+	user := bearer.User
 	if id != "" && id != user {
 		return outcome{claimed: user}, errAuthorizationID
 	}
 	withdrawn := func() bool { return e.rules.lacksKey(token) }
-	return outcome{answer: []byte{}, user: user, claimed: user, expires: expires, proof: proof{withdrawn: withdrawn}}, nil
+	return outcome{answer: []byte{}, user: user, claimed: user, groups: bearer.Groups, expires: bearer.expires,
+		proof: proof{withdrawn: withdrawn}}, nil
 }
 
 // AwaitedKeys has the issuer's keys read again if the client's next message has an OAuth token that
@@ -89,14 +117,14 @@ func (o *OAuth) AwaitedKeys(token string) (ended func() bool) {
 	return o.ReadKeys()
 }
 
-// User returns the user of a token that a client has sent as it is, as clients of HTTP do. With an
-// error, it is the user that the token claims.
-func (o *OAuth) User(now time.Time, token string) (string, error) {
-	user, _, err := o.check(now, token)
+// Bearer checks a token that a client has sent as it is, as clients of HTTP do. With an error, the
+// result has only the user that the token claims.
+func (o *OAuth) Bearer(now time.Time, token string) (Bearer, error) {
+	bearer, err := o.check(now, token)
 	if err != nil {
-		return o.claimedUser(token), err
+		return Bearer{User: o.claimedUser(token)}, err
 	}
-	return user, nil
+	return bearer, nil
 }
 
 // Tokens returns how tokens are checked; nil without the mechanism OAUTHBEARER.
@@ -152,45 +180,49 @@ func parseBearer(message []byte) (id, token string, err error) {
 // signatures are the algorithms with a public key.
 var signatures = []jose.SignatureAlgorithm{jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA}
 
-// check returns the user of a token, and when the token expires.
-func (o *OAuth) check(now time.Time, token string) (user string, expires time.Time, err error) {
+// check returns whom a token stands for.
+func (o *OAuth) check(now time.Time, token string) (b Bearer, err error) {
 	payload, err := o.payload(token)
 	if err != nil {
-		return "", expires, err
+		return b, err
 	}
-	var claims map[string]any
+	var claims claim.Set
 	if err := json.Unmarshal(payload, &claims); err != nil {
-		return "", expires, errors.New("the token's claims are no JSON object")
+		return b, errors.New("the token's claims are no JSON object")
 	}
 	expires, ok := claimTime(claims["exp"])
 	if !ok {
-		return "", expires, errors.New("the token has no time at which it expires (exp)")
+		return b, errors.New("the token has no time at which it expires (exp)")
 	}
 	if !now.Before(expires.Add(o.ClockSkew)) {
-		return "", expires, fmt.Errorf("the token has expired at %s", expires.UTC().Format(time.RFC3339))
+		return b, fmt.Errorf("the token has expired at %s", expires.UTC().Format(time.RFC3339))
 	}
 	for _, name := range []string{"nbf", "iat"} {
 		if begins, ok := claimTime(claims[name]); ok && begins.After(now.Add(o.ClockSkew)) {
-			return "", expires, fmt.Errorf("the token is valid only from %s (%s)", begins.UTC().Format(time.RFC3339), name)
+			return b, fmt.Errorf("the token is valid only from %s (%s)", begins.UTC().Format(time.RFC3339), name)
 		}
 	}
 	if o.Issuer != "" && claims["iss"] != o.Issuer {
-		return "", expires, errors.New("the token has another issuer (iss) than sasl.oauthbearer.expected.issuer")
+		return b, errors.New("the token has another issuer (iss) than sasl.oauthbearer.expected.issuer")
 	}
 	if err := o.checkAudience(claims["aud"]); err != nil {
-		return "", expires, err
+		return b, err
 	}
 	scopes := claimStrings(claims[o.ScopeClaim], true)
 	for _, s := range o.Scope {
 		if !slices.Contains(scopes, s) {
-			return "", expires, fmt.Errorf("the token lacks the scope %s", s)
+			return b, fmt.Errorf("the token lacks the scope %s", s)
 		}
 	}
-	user, _ = claims[o.SubClaim].(string)
+	user, _ := claims[o.SubClaim].(string)
 	if strings.TrimSpace(user) == "" {
-		return "", expires, fmt.Errorf("the token has no user (%s)", o.SubClaim)
+		return b, fmt.Errorf("the token has no user (%s)", o.SubClaim)
 	}
-	return user, expires, nil
+	var groups []string
+	if o.ReadsGroups() {
+		groups, err = claims.Groups(o.GroupsClaim)
+	}
+	return Bearer{User: user, Groups: access.NewGroups(groups), expires: expires}, err
 }
 
 // defaultAudience is the name of a broker whose settings give it none.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -73,6 +74,7 @@ func (r *Rules) newRepublisher(topic string, p *plan) *stream {
 // deniedAdministrator returns a rule that denies writing a topic to somebody who may alter the
 // cluster; nil if there is none.
 func (r *Rules) deniedAdministrator(topic string) *message.ACL {
+	readsGroups := r.policy.ReadsGroups()
 	for rule := range r.image.ACLsFor(kmsg.ACLResourceTypeTopic, topic) {
 		if rule.Permission != kmsg.ACLPermissionTypeDeny {
 			continue
@@ -81,11 +83,11 @@ func (r *Rules) deniedAdministrator(topic string) *message.ACL {
 			c := newClient(r, who)
 			return !c.super && who.Concerns(rule, write) && c.administer().Allowed
 		}
-		if isAffected(clientOfRules(rule, rule)) {
+		if isAffected(clientOfRules(rule, rule, readsGroups)) {
 			return rule
 		}
 		for other := range r.image.ACLsFor(kmsg.ACLResourceTypeCluster, message.ClusterResource) {
-			if isAffected(clientOfRules(rule, other)) {
+			if isAffected(clientOfRules(rule, other, readsGroups)) {
 				return rule
 			}
 		}
@@ -94,15 +96,22 @@ func (r *Rules) deniedAdministrator(topic string) *message.ACL {
 }
 
 // clientOfRules returns a client that the first rule is about. The second one gives the principal
-// and the address where the first has *.
-func clientOfRules(first, second *message.ACL) access.Client {
+// and the address where the first has *. Only the identity provider knows who is in a group, so
+// with readsGroups the client is a member of those that the rules name.
+func clientOfRules(first, second *message.ACL, readsGroups bool) access.Client {
 	principal, host := first.Principal, first.Host
-	if principal == "User:*" {
+	if principal == "User:*" || (readsGroups && first.IsForGroup()) {
 		principal = second.Principal
+	}
+	var groups []string
+	for _, rule := range []*message.ACL{first, second} {
+		if name, isGroup := strings.CutPrefix(rule.Principal, message.GroupPrefix); isGroup && readsGroups {
+			groups = append(groups, name)
+		}
 	}
 	if host == "*" {
 		host = second.Host
 	}
 	address, _ := netip.ParseAddr(host) // without one, only rules for all hosts apply
-	return access.Client{Principal: principal, Address: access.NormalAddress(address)}
+	return access.Client{Principal: principal, Address: access.NormalAddress(address), Groups: access.NewGroups(groups)}
 }

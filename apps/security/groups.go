@@ -1,0 +1,108 @@
+package security
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/format/claim"
+	"github.com/troupe-broker/troupe/sdk/admin"
+)
+
+// LooksLikeGroup reports whether a user's name could be taken for a group's principal.
+func LooksLikeGroup(name string) bool {
+	return strings.HasPrefix(strings.ToLower(name), strings.ToLower(message.GroupPrefix))
+}
+
+// ShortPrincipal leaves out "User:", unless the rest would read as a group.
+func ShortPrincipal(principal string) string {
+	if name := strings.TrimPrefix(principal, "User:"); !LooksLikeGroup(name) {
+		return name
+	}
+	return principal
+}
+
+// ParsePrincipal reads USER.
+func (t *Target) ParsePrincipal(who string) error {
+	t.Principal = Principal(who)
+	switch {
+	case !t.HasType && LooksLikeGroup(who):
+		return fmt.Errorf("%s would be the name of a user: add --principal for the group, or write User:%[1]s", who)
+	case t.HasType && !strings.Contains(who, ":"):
+		return fmt.Errorf("--principal: %s has no type: write Group:%[1]s, or leave out the flag for a user", who)
+	case t.HasType:
+		t.Principal = who
+	}
+	return nil
+}
+
+// WhyNobody returns why no login can match a principal; empty if one can.
+func WhyNobody(principal string) string {
+	switch kind, name, _ := strings.Cut(principal, ":"); {
+	case kind == "User":
+		return ""
+	case kind != "Group":
+		return "a login matches only principals that begin with User: or Group:"
+	case strings.Contains(name, "*"):
+		return "the name of a group has no wildcards, and User:* stands for everybody"
+	case name == "" || len(name) > claim.GroupBytesMax:
+		return fmt.Sprintf("the name of a group has 1 to %d bytes", claim.GroupBytesMax)
+	case name != strings.TrimSpace(name):
+		return "the name of the group begins or ends with a blank"
+	}
+	return ""
+}
+
+// GroupWarning returns a sentence if some of the rules are for groups, and members can log in to
+// the cluster without matching them. Otherwise it is empty.
+func GroupWarning(ctx context.Context, client *kgo.Client, rules []Rule) string {
+	at := slices.IndexFunc(rules, func(a Rule) bool { return a.IsForGroup() })
+	if at < 0 {
+		return ""
+	}
+	return groupWarning(rules[at].Principal, admin.NewClient(client).GroupMatching(ctx))
+}
+
+func groupWarning(principal string, m admin.GroupMatching) string {
+	switch {
+	case m.IsOff:
+		return fmt.Sprintf("ACLs for groups such as %s match nobody, so a deny protects nothing: %s.", principal, m.Gap)
+	case m.Gap != "":
+		return fmt.Sprintf("ACLs for groups such as %s can miss their members: %s.", principal, m.Gap)
+	}
+	return ""
+}
+
+// memberships returns the groups that the target's user has in the cluster, and a sentence about
+// them, which may be empty. The rules apply to the resource.
+func (t *Target) memberships(ctx context.Context, client *kgo.Client, rules []Rule) (groups []string, note string) {
+	for _, list := range t.MemberOf {
+		names := []string{list}
+		if !strings.Contains(list, "=") { // a distinguished name has commas of its own
+			names = strings.Split(list, ",")
+		}
+		for _, name := range names {
+			groups = append(groups, strings.TrimPrefix(strings.TrimSpace(name), message.GroupPrefix))
+		}
+	}
+	if name, isGroup := strings.CutPrefix(t.Principal, message.GroupPrefix); isGroup {
+		groups = append(groups, name)
+	}
+	at := slices.IndexFunc(rules, func(a Rule) bool { return a.IsForGroup() })
+	if at < 0 {
+		return groups, ""
+	}
+	m := admin.NewClient(client).GroupMatching(ctx)
+	switch note = groupWarning(rules[at].Principal, m); {
+	case m.IsOff:
+		return nil, note
+	case note == "" && len(groups) == 0:
+		note = fmt.Sprintf("The resource has ACLs for groups such as %s, and the answer is for a user in no group: "+
+			"see --member-of.", rules[at].Principal)
+	}
+	return groups, note
+}

@@ -1,0 +1,49 @@
+package kafka
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/transport/kafka/auth"
+)
+
+// A login has the groups of its token for exactly as long as the token lasts. This file closes the
+// ways by which a member could keep a group's right for longer, or act without a group's deny.
+
+// withholdFromExpired refuses a fetch whose token has expired while it waited. The client chooses
+// the wait, so it could otherwise get records that were written hours after it left its group.
+func (k *connection) withholdFromExpired(c stage.Context, r *Request) {
+	if k.groups == nil || k.login == nil || r.closeReason != nil {
+		return
+	}
+	if (kmsg.Key(r.Key) == kmsg.Fetch || r.Key == shareFetchKey) && k.login.HasExpired(c.Now()) {
+		r.closeReason = auth.ErrExpired
+	}
+}
+
+// checkKeepsGroups refuses a delegation token by which the client would be itself without its
+// groups, and so without their denies.
+func (k *connection) checkKeepsGroups(t *message.DelegationToken) message.Code {
+	if k.groups == nil || t.Owner != k.principal || k.opts.policy == nil || k.opts.policy.IsSuperUser(k.principal) {
+		return message.OK
+	}
+	k.opts.Audit.Denied(k.auditClient(), kmsg.CreateDelegationToken.Name(), createsTokens(t.Owner),
+		"a delegation token would lack the groups of this login")
+	return message.DelegationTokenRequestNotAllowed
+}
+
+// checkGroupDenials refuses a new deny for a group while an older node may be in the cluster, since
+// that node would let the members in. A mirror's copy is better stored than left out.
+func (k *connection) checkGroupDenials(img *image.Image, rules []message.ACL) message.Problem {
+	if direct := k.opts.direct; (direct != nil && direct.IsNode) || !k.opts.policy.ReadsGroups() {
+		return message.Problem{}
+	}
+	for i := range rules {
+		if a := &rules[i]; a.IsForGroup() && a.Permission == kmsg.ACLPermissionTypeDeny && !img.HasACL(a) {
+			return img.Require(message.Level7, "A deny for a group")
+		}
+	}
+	return message.Problem{}
+}
