@@ -62,7 +62,8 @@ func pick[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 func randomRule(r *rand.Rand) security.Rule {
 	const allow, deny = kmsg.ACLPermissionTypeAllow, kmsg.ACLPermissionTypeDeny
 	rule := security.Rule{ResourceType: kmsg.ACLResourceTypeTopic, Pattern: kmsg.ACLResourcePatternTypeLiteral,
-		Host: "*", Name: pick(r, append(modelTopics, "*", "pay.", "s")...), Permission: pick(r, allow, allow, allow, deny),
+		Host: "*", Name: pick(r, append(modelTopics, "*", "pay.", "s")...),
+		Permission: pick(r, allow, allow, allow, deny),
 		Operation: pick(r, kmsg.ACLOperationAll, kmsg.ACLOperationRead, kmsg.ACLOperationWrite,
 			kmsg.ACLOperationDescribe),
 		Principal: pick(r, "User:*", "User:"+pick(r, modelUsers...), "Group:"+pick(r, modelGroups...),

@@ -144,7 +144,7 @@ func TestAddressesAreComparedByValue(t *testing.T) {
 		{"localhost", "127.0.0.1", false},
 	} {
 		rule := message.ACL{Principal: "User:a", Host: c.host}
-		who := Client{"User:a", netip.MustParseAddr(c.address)}
+		who := Client{Principal: "User:a", Address: netip.MustParseAddr(c.address)}
 		if who.matches(&rule) != c.want {
 			t.Errorf("%s matches %s: %v", c.address, c.host, !c.want)
 		}
