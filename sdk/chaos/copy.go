@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/history"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sim/bubble"
 )
@@ -185,7 +186,7 @@ func (c *Copy) exit(err error) {
 	if clean {
 		p.report.event(c.Name(), c.Name()+" ends cleanly")
 	} else {
-		p.report.event(c.Name(), fmt.Sprintf("%s fails: %s", c, firstLine(err.Error())))
+		p.report.event(c.Name(), fmt.Sprintf("%s fails: %s", c, history.FirstLine(err.Error())))
 		p.t.Errorf("service %s fails in copy %d: %v", c.machine.service.name, c.Number(), err)
 	}
 	if !stopped {

@@ -8,12 +8,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/internal/history"
 )
 
 // explanation is what is known of a seed's failure.
 type explanation struct {
-	// history is that of the run with the fewest faults.
-	*history
+	// History is that of the run with the fewest faults.
+	*history.History
 	Test string
 	Seed uint64
 	// Verdict is a sentence about the faults that are needed.
@@ -25,14 +27,14 @@ type explanation struct {
 }
 
 // explain shrinks a seed that has failed, and prints its story. In a trial it saves the history.
-func (s *seedRun) explain(t *testing.T, h *history, repeatable bool) {
+func (s *seedRun) explain(t *testing.T, h *history.History, repeatable bool) {
 	if trialCall != "" {
 		if err := saveHistory(trialFile, h); err != nil {
 			t.Error(err)
 		}
 		return
 	}
-	e := &explanation{history: h, Test: s.test, Seed: s.seed, Verdict: fmt.Sprintf("seed %d fails", s.seed)}
+	e := &explanation{History: h, Test: s.test, Seed: s.seed, Verdict: fmt.Sprintf("seed %d fails", s.seed)}
 	faults := faultsFlag
 	if repeatable && shrinkFlag > 0 {
 		limit := shrinkFlag
@@ -41,7 +43,7 @@ func (s *seedRun) explain(t *testing.T, h *history, repeatable bool) {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), limit)
 		defer cancel()
-		faults = e.findCause(func(faults faultSet) (*history, error) { return runTrial(ctx, s, faults) }, faults)
+		faults = e.findCause(func(faults faultSet) (*history.History, error) { return runTrial(ctx, s, faults) }, faults)
 	}
 	e.Replay = fmt.Sprintf("-run '%s' -chaos.seed %d", strings.ReplaceAll(runPattern(s.test), "'", `'\''`), s.seed)
 	if tags := buildTags(); tags != "" {
@@ -72,7 +74,7 @@ func buildTags() string {
 
 // findCause runs the seed again, which shows the text of its failure. It shrinks the faults unless
 // they were given, and returns those of the explanation's run.
-func (e *explanation) findCause(try func(faultSet) (*history, error), given faultSet) faultSet {
+func (e *explanation) findCause(try func(faultSet) (*history.History, error), given faultSet) faultSet {
 	again, err := try(given)
 	if err == nil && e.Failure != "" && wording(e.Failure) != wording(again.Failure) {
 		err = errors.New("another check fails")
@@ -81,8 +83,8 @@ func (e *explanation) findCause(try func(faultSet) (*history, error), given faul
 		e.Verdict += fmt.Sprintf(", and was not shrunk: in a second run %v", err)
 		return given
 	}
-	e.history = again
-	drawn := len(again.drawnFaults())
+	e.History = again
+	drawn := len(again.DrawnFaults())
 	if given != nil {
 		e.Verdict += " with the faults that -chaos.faults names"
 		e.Needed = given
@@ -90,7 +92,7 @@ func (e *explanation) findCause(try func(faultSet) (*history, error), given faul
 	}
 	s := &shrinker{try: try, best: again}
 	s.shrink()
-	e.history = s.best
+	e.History = s.best
 	e.Needed = s.faults
 	switch {
 	case len(s.faults) == 0 && len(e.Spans) > 0 && e.Spans[0].From <= e.Failed:

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/history"
 	"github.com/troupe-broker/troupe/sim/bubble"
 )
 
@@ -24,14 +25,14 @@ type report struct {
 	t *testing.T
 	// now returns the world's time.
 	now     func() time.Duration
-	history history
+	history history.History
 	// open has the indexes of the spans that have not ended.
 	open []int
 	// lines counts the lines of each kind.
-	lines map[lineKind]int
+	lines map[history.LineKind]int
 	// number is that of the drawn fault which is being injected, or 0.
 	number   int
-	requests requestLog
+	requests history.RequestLog
 	// failed is set once history.Failed is.
 	failed bool
 	// marks is set in a trial, whose output shows between which lines the test has failed.
@@ -44,7 +45,8 @@ type report struct {
 var running atomic.Pointer[report]
 
 func newReport(nodes int) *report {
-	return &report{now: func() time.Duration { return 0 }, history: history{Nodes: nodes}, lines: map[lineKind]int{}}
+	return &report{now: func() time.Duration { return 0 }, history: history.History{Nodes: nodes},
+		lines: map[history.LineKind]int{}}
 }
 
 // attach gives the report its test and its clock.
@@ -100,7 +102,7 @@ func (r *report) checkFails(t testing.TB, text, wrong string) {
 	}
 	r.tick()
 	if !r.failed {
-		r.history.Failure = clip(text, textMax)
+		r.history.Failure = history.Clip(text, history.TextMax)
 		r.history.Wrong = wrong
 	}
 }
@@ -109,7 +111,7 @@ func (r *report) checkFails(t testing.TB, text, wrong string) {
 const linesMax = 20_000
 
 // addLine records a line unless it is empty. The caller holds mu.
-func (r *report) addLine(kind lineKind, row, text string) {
+func (r *report) addLine(kind history.LineKind, row, text string) {
 	now := r.tick()
 	switch {
 	case text == "":
@@ -117,21 +119,22 @@ func (r *report) addLine(kind lineKind, row, text string) {
 		r.history.Omitted++
 	default:
 		r.lines[kind]++
-		r.history.Lines = append(r.history.Lines, line{At: now, Kind: kind, Row: row, Text: clip(text, textMax)})
+		r.history.Lines = append(r.history.Lines,
+			history.Line{At: now, Kind: kind, Row: row, Text: history.Clip(text, history.TextMax)})
 	}
 }
 
-func (r *report) add(kind lineKind, row, text string) {
+func (r *report) add(kind history.LineKind, row, text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.addLine(kind, row, text)
 }
 
 // note records a note of the test.
-func (r *report) note(text string) { r.add(noteLine, "", text) }
+func (r *report) note(text string) { r.add(history.NoteLine, "", text) }
 
 // event records something that is no fault.
-func (r *report) event(row, text string) { r.add(noteLine, row, text) }
+func (r *report) event(row, text string) { r.add(history.NoteLine, row, text) }
 
 // drawn runs inject, whose faults belong to the drawn fault with this number.
 func (r *report) drawn(number int, inject func()) {
@@ -154,7 +157,7 @@ func (r *report) moment(row string, kind Fault, text string) { r.addSpan(row, ki
 func (r *report) addSpan(row string, kind Fault, text string, lasts bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.addLine(faultLine, row, text)
+	r.addLine(history.FaultLine, row, text)
 	h := &r.history
 	if len(h.Spans) == linesMax {
 		h.Omitted++
@@ -163,26 +166,27 @@ func (r *report) addSpan(row string, kind Fault, text string, lasts bool) {
 	if lasts {
 		r.open = append(r.open, len(h.Spans))
 	}
-	h.Spans = append(h.Spans, span{Row: row, Kind: kind, Text: clip(text, textMax), From: h.End, To: h.End, Number: r.number})
+	h.Spans = append(h.Spans, history.Span{Row: row, Kind: string(kind), Text: history.Clip(text, history.TextMax),
+		From: h.End, To: h.End, Number: r.number})
 }
 
 // end records the end of a row's faults of one kind.
 func (r *report) end(row string, kind Fault, text string) {
-	r.endSpans(row, text, func(s *span) bool { return s.Row == row && s.Kind == kind })
+	r.endSpans(row, text, func(s *history.Span) bool { return s.Row == row && s.Kind == string(kind) })
 }
 
 // endKind records the end of all faults of one kind.
 func (r *report) endKind(kind Fault, text string) {
-	r.endSpans("", text, func(s *span) bool { return s.Kind == kind })
+	r.endSpans("", text, func(s *history.Span) bool { return s.Kind == string(kind) })
 }
 
 // endAll records the end of all faults.
-func (r *report) endAll(text string) { r.endSpans("", text, func(*span) bool { return true }) }
+func (r *report) endAll(text string) { r.endSpans("", text, func(*history.Span) bool { return true }) }
 
-func (r *report) endSpans(row, text string, ends func(*span) bool) {
+func (r *report) endSpans(row, text string, ends func(*history.Span) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.addLine(faultLine, row, text)
+	r.addLine(history.FaultLine, row, text)
 	r.open = slices.DeleteFunc(r.open, func(i int) bool {
 		s := &r.history.Spans[i]
 		s.To = r.history.End
@@ -194,11 +198,12 @@ func (r *report) endSpans(row, text string, ends func(*span) bool) {
 func (r *report) observe(t bubble.Traffic) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.requests.observe(r.tick(), t)
+	r.requests.Observe(r.tick(), history.Traffic{Node: int(t.Node), Connection: t.Connection, Client: t.Client,
+		Request: t.Request, Response: t.Response, NATS: t.NATS, Lost: t.Lost, Closed: t.Closed})
 }
 
 // snapshot returns the history so far. It does not read the clock, so it works outside the bubble.
-func (r *report) snapshot() *history {
+func (r *report) snapshot() *history.History {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	h := r.history
@@ -207,14 +212,7 @@ func (r *report) snapshot() *history {
 		h.Spans[i].To = h.End
 	}
 	h.Lines = slices.Clone(h.Lines)
-	h.Requests = r.requests.all(h.End)
-	for i := range h.Requests { // the end of the test cuts requests short
-		if q := &h.Requests[i]; q.Error == noResponse && q.At+q.Took >= h.Failed && q.Took <= usualWait {
-			q.Error = ""
-		}
-	}
-	h.traceWrong()
-	h.Omitted += r.requests.omitted
+	h.SetRequests(&r.requests)
 	return &h
 }
 
@@ -240,7 +238,7 @@ func (l *logHandler) Handle(_ context.Context, record slog.Record) error {
 		text.WriteString(" " + a.String())
 		return true
 	})
-	l.report.add(logLine, cmp.Or(l.row, "nodes"), text.String())
+	l.report.add(history.LogLine, cmp.Or(l.row, "nodes"), text.String())
 	return nil
 }
 

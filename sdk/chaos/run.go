@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/format/when"
+	"github.com/troupe-broker/troupe/internal/history"
 	"github.com/troupe-broker/troupe/sim/bubble"
 )
 
@@ -123,7 +124,7 @@ func describeSkipped(skipped []*seedRun) string {
 		seeds[s.skipped] = append(seeds[s.skipped], fmt.Sprint(s.seed))
 	}
 	for i, reason := range reasons {
-		reasons[i] = fmt.Sprintf("skipped seed %s: %s", clip(strings.Join(seeds[reason], ", "), textMax), reason)
+		reasons[i] = fmt.Sprintf("skipped seed %s: %s", history.Clip(strings.Join(seeds[reason], ", "), history.TextMax), reason)
 	}
 	return strings.Join(reasons, "; ")
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/troupe-broker/troupe/internal/history"
 )
 
 // faultSet has numbers of drawn faults, from 1 on. nil stands for all of them.
@@ -51,9 +53,9 @@ const trialsMax = 100
 // shrinker looks for the fewest faults with which a seed fails in the same check.
 type shrinker struct {
 	// try runs the seed with these faults. Errors but errPasses and errSkipped end the search.
-	try func(faultSet) (*history, error)
+	try func(faultSet) (*history.History, error)
 	// best is the failed run with the fewest faults so far, and faults are those.
-	best   *history
+	best   *history.History
 	faults faultSet
 	tried  map[string]bool
 	// stopped is the reason why the search has ended early; nil if it has not.
@@ -65,7 +67,7 @@ type shrinker struct {
 // shrink removes faults until no single one can be removed. A fault shifts the timing of all that
 // follows, so one that seemed needed may not be once others are gone.
 func (s *shrinker) shrink() {
-	drawn := append(faultSet{}, s.best.drawnFaults()...)
+	drawn := append(faultSet{}, s.best.DrawnFaults()...)
 	s.faults = drawn
 	s.tried = map[string]bool{drawn.String(): true}
 	if s.fails(faultSet{}) {
@@ -132,7 +134,7 @@ var variableText = regexp.MustCompile(`"[^"]*"|\[[^]]*\]|\S*\d[^\s:]*`)
 
 // wording returns the first words of a failure, up to a colon and without its values.
 func wording(failure string) string {
-	sentence, _, _ := strings.Cut(variableText.ReplaceAllString(firstLine(failure), ""), ":")
+	sentence, _, _ := strings.Cut(variableText.ReplaceAllString(history.FirstLine(failure), ""), ":")
 	words := strings.Fields(sentence)
 	return strings.Join(words[:min(len(words), 4)], " ")
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/troupe-broker/troupe/internal/history"
 )
 
 // TestShrink checks which faults remain, and that the search is bounded.
@@ -25,17 +27,17 @@ func TestShrink(t *testing.T) {
 		{"only alone or with all", 6, func(s faultSet) bool { return slices.Equal(s, faultSet{4}) }, "4", ""},
 		{"too many", 500, func(faultSet) bool { return false }, "", "100 runs were tried"},
 	} {
-		first := &history{Failure: "2 of 9 are lost: a, b"}
+		first := &history.History{Failure: "2 of 9 are lost: a, b"}
 		for i := range c.drawn {
-			first.Spans = append(first.Spans, span{Number: i + 1})
+			first.Spans = append(first.Spans, history.Span{Number: i + 1})
 		}
 		runs := 0
-		s := &shrinker{best: first, try: func(faults faultSet) (*history, error) {
+		s := &shrinker{best: first, try: func(faults faultSet) (*history.History, error) {
 			runs++
 			if c.fails(faults) {
-				return &history{Failure: "1 of 8 are lost: c"}, nil
+				return &history.History{Failure: "1 of 8 are lost: c"}, nil
 			}
-			return &history{Failure: "1 of 8 are there more than once: c"}, nil
+			return &history.History{Failure: "1 of 8 are there more than once: c"}, nil
 		}}
 		s.shrink()
 		if c.stopped != "" && (s.stopped == nil || s.stopped.Error() != c.stopped) || c.stopped == "" && s.faults.String() != c.want ||
@@ -48,9 +50,9 @@ func TestShrink(t *testing.T) {
 // TestShrinkWithoutResults checks that the verdict does not call faults needed that were not tried.
 func TestShrinkWithoutResults(t *testing.T) {
 	for err, reason := range map[error]string{errors.New("no time"): "no time", errSkipped: "a run with fewer was skipped"} {
-		h := &history{Spans: []span{{Number: 1}, {Number: 2}}}
-		e := &explanation{history: h, Verdict: "it fails"}
-		e.findCause(func(faults faultSet) (*history, error) {
+		h := &history.History{Spans: []history.Span{{Number: 1}, {Number: 2}}}
+		e := &explanation{History: h, Verdict: "it fails"}
+		e.findCause(func(faults faultSet) (*history.History, error) {
 			if faults == nil {
 				return h, nil
 			}

@@ -15,6 +15,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/troupe-broker/troupe/internal/history"
 )
 
 // A trial is a run of one seed with some of its faults, in a process of its own: a testing.T cannot
@@ -51,7 +53,7 @@ var (
 const skippedSuffix = ".skipped"
 
 // runTrial returns the history of a trial that fails.
-func runTrial(ctx context.Context, s *seedRun, faults faultSet) (*history, error) {
+func runTrial(ctx context.Context, s *seedRun, faults faultSet) (*history.History, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -119,7 +121,7 @@ func runPattern(test string) string {
 	return "^" + strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^") + "$"
 }
 
-func saveHistory(path string, h *history) error {
+func saveHistory(path string, h *history.History) error {
 	f, err := os.Create(path)
 	if err != nil {
 		return err
@@ -127,13 +129,13 @@ func saveHistory(path string, h *history) error {
 	return errors.Join(gob.NewEncoder(f).Encode(h), f.Close())
 }
 
-func loadHistory(path string) (*history, error) {
+func loadHistory(path string) (*history.History, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	var h history
+	var h history.History
 	return &h, gob.NewDecoder(bufio.NewReader(f)).Decode(&h)
 }
 
@@ -162,7 +164,7 @@ func firstFailure(output io.Reader) (position, text string) {
 			text = ""
 			indent = ""
 		case indent != "" && strings.HasPrefix(printed, indent):
-			text = clip(strings.TrimSpace(text+"\n"+strings.TrimSpace(printed)), textMax)
+			text = history.Clip(strings.TrimSpace(text+"\n"+strings.TrimSpace(printed)), history.TextMax)
 		case m != nil && position == "":
 			at := m[2] + ":" + m[3]
 			if _, known := logs[at]; !known {
@@ -170,7 +172,7 @@ func firstFailure(output io.Reader) (position, text string) {
 			}
 			if !logs[at] {
 				position = filepath.Base(at)
-				text = clip(m[4], textMax)
+				text = history.Clip(m[4], history.TextMax)
 				indent = m[1] + "    "
 			}
 		default:

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/history"
 	"github.com/troupe-broker/troupe/sim/bubble"
 )
 
@@ -208,15 +209,10 @@ func (w *watchdog) bubbled() []goroutine {
 // ownBubble returns the number of the caller's bubble; empty if it is in none.
 func ownBubble() string {
 	b := make([]byte, 1<<10)
-	if id := bubbleInHeader.FindStringSubmatch(firstLine(string(b[:runtime.Stack(b, false)]))); id != nil {
+	if id := bubbleInHeader.FindStringSubmatch(history.FirstLine(string(b[:runtime.Stack(b, false)]))); id != nil {
 		return id[1]
 	}
 	return ""
-}
-
-func firstLine(text string) string {
-	first, _, _ := strings.Cut(text, "\n")
-	return first
 }
 
 // reason describes what a goroutine does that keeps the clock from moving.

@@ -18,7 +18,7 @@ var unboundedReaders = map[string]string{
 	"internal/client/share/wire.go":        "it must decode the jobs that it has locked, and asks for few",
 	"sdk/admin/first_time.go":              "it decodes one batch of limited size",
 	"sdk/admin/hot_sample.go":              "it decodes one batch of limited size",
-	"sdk/chaos/requests_values.go":         "it decodes the requests of a test",
+	"internal/history/requests_values.go":  "it decodes the requests of a test",
 }
 
 // TestReadersCountDecodedBytes keeps new readers from decoding a fetch of any size at once.

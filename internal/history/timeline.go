@@ -1,4 +1,4 @@
-package chaos
+package history
 
 import (
 	"cmp"
@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 )
 
 var (
@@ -18,28 +17,34 @@ var (
 	timelineScript string
 )
 
-var notInFileNames = regexp.MustCompile(`[^\pL\pN=_-]+`)
-
-// writeTimeline writes the page for the subtest with this name, and returns its path.
-func (e *explanation) writeTimeline(name string) (string, error) {
-	const nameMax = 200
-	if len(name) > nameMax { // its end has the seed
-		name = name[len(name)-nameMax:]
-	}
-	path := filepath.Join(os.TempDir(), "chaos-"+notInFileNames.ReplaceAllString(name, "-")+".html")
-	// The directory is shared, so a link at the path is replaced and not followed.
-	f, err := os.CreateTemp("", "chaos-*.tmp")
-	if err != nil {
-		return "", err
-	}
-	defer os.Remove(f.Name())
-	if err := errors.Join(e.renderTimeline(f), f.Chmod(0o644), f.Close()); err != nil {
-		return "", err
-	}
-	return path, os.Rename(f.Name(), path)
+// Timeline is the page about a failed run.
+type Timeline struct {
+	*History
+	// Test names the run.
+	Test string
+	// Verdict is a sentence about the faults that are needed.
+	Verdict string
+	// Needed are the numbers of the spans that the page highlights.
+	Needed []int
+	// Replay is the command that repeats the run.
+	Replay string
 }
 
-func (e *explanation) renderTimeline(w io.Writer) error {
+// Write saves the page. Its directory may be shared, so a link at the path is replaced and not
+// followed.
+func (e *Timeline) Write(path string) error {
+	f, err := os.CreateTemp(filepath.Dir(path), "chaos-*.tmp")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	if err := errors.Join(e.render(f), f.Chmod(0o644), f.Close()); err != nil {
+		return err
+	}
+	return os.Rename(f.Name(), path)
+}
+
+func (e *Timeline) render(w io.Writer) error {
 	page, err := template.New("").Parse(timelineHTML)
 	if err != nil {
 		return err
@@ -65,7 +70,7 @@ func (e *explanation) renderTimeline(w io.Writer) error {
 		}
 	}
 	return page.Execute(w, map[string]any{
-		"Title": cmp.Or(firstLine(e.Failure), e.Test+" fails"), "Run": e, "Texts": texts, "Requests": requests,
+		"Title": cmp.Or(FirstLine(e.Failure), e.Test+" fails"), "Run": e, "Texts": texts, "Requests": requests,
 		"Script": template.JS(timelineScript),
 	})
 }

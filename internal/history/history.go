@@ -1,4 +1,6 @@
-package chaos
+// Package history records a chaos test: its faults, and the requests of its clients. It shows them
+// as a story of a few lines, and as a timeline in a browser. sdk/chaos and "troupe chaos" share it.
+package history
 
 import (
 	"cmp"
@@ -7,9 +9,8 @@ import (
 	"time"
 )
 
-// history is what has happened in a run. The story and the timeline show it. Its fields are
-// exported for the encoders.
-type history struct {
+// History is what has happened in a run. The story and the timeline show it.
+type History struct {
 	// Failure is the text of the first failed check; empty if it is not known.
 	Failure string
 	// Position is the file and line of that check; empty if it is not known.
@@ -19,19 +20,19 @@ type history struct {
 	// Wrong is the first value that a ready check has named; empty if there is none.
 	Wrong string
 	Nodes int
-	Spans []span
-	Lines []line
+	Spans []Span
+	Lines []Line
 	// Requests are ordered by the time at which they were sent.
-	Requests []request `json:"-"`
+	Requests []Request `json:"-"`
 	// Omitted counts the spans, lines and requests that were dropped to bound memory.
 	Omitted int
 }
 
-// span is a fault from its begin to its end.
-type span struct {
+// Span is a fault from its begin to its end.
+type Span struct {
 	// Row names what has the fault, such as "node 2".
 	Row  string
-	Kind Fault
+	Kind string
 	Text string
 	// From and To are equal for a fault without a duration.
 	From, To time.Duration
@@ -39,25 +40,28 @@ type span struct {
 	Number int
 }
 
-// line is a sentence about one moment.
-type line struct {
+// Line is a sentence about one moment.
+type Line struct {
 	At   time.Duration
-	Kind lineKind
+	Kind LineKind
 	Row  string
 	Text string
 }
 
-type lineKind string
+// LineKind is the source of a line.
+type LineKind string
 
 const (
-	faultLine lineKind = "fault"
-	// noteLine is a note of the test, or an event such as the start of a service.
-	noteLine lineKind = "note"
-	logLine  lineKind = "log"
+	// FaultLine is the begin or the end of a fault.
+	FaultLine LineKind = "fault"
+	// NoteLine is a note of the test, or an event such as the start of a service.
+	NoteLine LineKind = "note"
+	// LogLine is from the log of a node, a client or a service.
+	LogLine LineKind = "log"
 )
 
-// request is a client's request with its outcome.
-type request struct {
+// Request is a client's request with its outcome.
+type Request struct {
 	At, Took time.Duration
 	Client   string
 	Node     int
@@ -86,8 +90,8 @@ type request struct {
 	readsUncommitted bool
 }
 
-// drawnFaults returns the numbers of the drawn faults that have begun before the failure.
-func (h *history) drawnFaults() (numbers []int) {
+// DrawnFaults returns the numbers of the drawn faults that have begun before the failure.
+func (h *History) DrawnFaults() (numbers []int) {
 	seen := map[int]bool{0: true}
 	for _, s := range h.Spans {
 		if !seen[s.Number] && s.From <= h.Failed {
@@ -98,14 +102,26 @@ func (h *history) drawnFaults() (numbers []int) {
 	return numbers
 }
 
+// SetRequests adds the requests of a log. End, Failed and Wrong must be set.
+func (h *History) SetRequests(l *RequestLog) {
+	h.Requests = l.All(h.End)
+	for i := range h.Requests { // the end of the test cuts requests short
+		if q := &h.Requests[i]; q.Error == noResponse && q.At+q.Took >= h.Failed && q.Took <= usualWait {
+			q.Error = ""
+		}
+	}
+	h.traceWrong()
+	h.Omitted += l.omitted
+}
+
 // traceWrong decodes the values of the requests, and marks those that concern the wrong value.
-func (h *history) traceWrong() {
-	byEnd := make([]*request, len(h.Requests))
+func (h *History) traceWrong() {
+	byEnd := make([]*Request, len(h.Requests))
 	for i := range byEnd {
 		byEnd[i] = &h.Requests[i]
 		byEnd[i].decodeValues(h.Wrong)
 	}
-	slices.SortStableFunc(byEnd, func(a, b *request) int { return cmp.Compare(a.At+a.Took, b.At+b.Took) })
+	slices.SortStableFunc(byEnd, func(a, b *Request) int { return cmp.Compare(a.At+a.Took, b.At+b.Took) })
 	// awaited has the commits that each client may send for the value.
 	awaited := map[string][]string{}
 	for _, q := range byEnd {
@@ -121,11 +137,11 @@ func (h *history) traceWrong() {
 	}
 }
 
-// textMax is the length of the longest text in a history.
-const textMax = 500
+// TextMax is the length of the longest text in a history.
+const TextMax = 500
 
-// clip shortens a text to about size bytes. The result shares no memory with a longer text.
-func clip(text string, size int) string {
+// Clip shortens a text to about size bytes. The result shares no memory with a longer text.
+func Clip(text string, size int) string {
 	if len(text) <= size {
 		return text
 	}

@@ -1,4 +1,4 @@
-package chaos
+package history
 
 import (
 	"fmt"
@@ -8,12 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/troupe-broker/troupe/sim/bubble"
 )
 
-func described(l *requestLog) (all []string) {
-	for _, q := range l.all(time.Minute) {
+func described(l *RequestLog) (all []string) {
+	for _, q := range l.All(time.Minute) {
 		q.decodeValues("")
 		all = append(all, fmt.Sprintf("%s|%s|%s|%s|%s", q.Client, q.API, q.Topic, q.Error, q.Values))
 	}
@@ -37,10 +35,10 @@ func TestEveryKafkaRequest(t *testing.T) {
 			if response.IsFlexible() {
 				reply = append(reply, 0)
 			}
-			var l requestLog
+			var l RequestLog
 			for _, size := range []int{len(frame), max(10, len(frame)-1), 3} {
-				l.observe(0, bubble.Traffic{Request: frame[:size]})
-				l.observe(1, bubble.Traffic{Response: response.AppendTo(reply)})
+				l.Observe(0, Traffic{Request: frame[:size]})
+				l.Observe(1, Traffic{Response: response.AppendTo(reply)})
 			}
 			if want := "client|" + kmsg.NameForKey(key) + "|||"; !slices.Equal(described(&l), []string{want, want}) {
 				t.Errorf("version %d: %q", version, described(&l))
@@ -54,12 +52,12 @@ func TestEveryKafkaRequest(t *testing.T) {
 func TestKafkaErrors(t *testing.T) {
 	body := &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "orders"}}}
 	response := &kmsg.CreateTopicsResponse{Topics: []kmsg.CreateTopicsResponseTopic{{Topic: "orders", ErrorCode: 36}}}
-	var l requestLog
+	var l RequestLog
 	for correlation := range int32(2) {
-		l.observe(0, bubble.Traffic{Client: "shop 1", Request: kmsg.NewRequestFormatter().AppendRequest(nil, body, correlation)[4:]})
+		l.Observe(0, Traffic{Client: "shop 1", Request: kmsg.NewRequestFormatter().AppendRequest(nil, body, correlation)[4:]})
 	}
-	l.observe(1, bubble.Traffic{Response: response.AppendTo(kbin.AppendInt32(nil, 0))})
-	l.observe(2, bubble.Traffic{Lost: true})
+	l.Observe(1, Traffic{Response: response.AppendTo(kbin.AppendInt32(nil, 0))})
+	l.Observe(2, Traffic{Lost: true})
 	want := []string{"shop 1|CreateTopics|orders|TOPIC_ALREADY_EXISTS (36)|", "shop 1|CreateTopics|orders|connection lost|"}
 	if got := described(&l); !slices.Equal(got, want) {
 		t.Errorf("%q", got)
@@ -68,14 +66,14 @@ func TestKafkaErrors(t *testing.T) {
 
 // TestNATSRequests checks the operations of a NATS connection whose bytes arrive one by one.
 func TestNATSRequests(t *testing.T) {
-	var l requestLog
+	var l RequestLog
 	for _, b := range []byte("CONNECT {\"name\":\"shop\",\"pass\":\"x\"}\r\nPING\r\n" +
 		"PUB a r1 4\r\nx\r\ny\r\nPUB b r2 0\r\n\r\nPUB c r3 0\r\n\r\n") {
-		l.observe(0, bubble.Traffic{NATS: true, Request: []byte{b}})
+		l.Observe(0, Traffic{NATS: true, Request: []byte{b}})
 	}
 	for _, b := range []byte("MSG r1 1 2\r\n{}\r\nHMSG r2 1 16 16\r\nNATS/1.0 503\r\n\r\n\r\n" +
 		"MSG r3 1 45\r\n{\"error\":{\"err_code\":7,\"description\":\"full\"}}\r\nMSG d 2 1\r\nz\r\n-ERR 'Stale Connection'\r\n") {
-		l.observe(1, bubble.Traffic{NATS: true, Response: []byte{b}})
+		l.Observe(1, Traffic{NATS: true, Response: []byte{b}})
 	}
 	want := []string{"shop|CONNECT|||", `shop|PUB|a||"x\r\ny"`, `shop|PUB|b|503|""`, `shop|PUB|c|full (7)|""`, `shop|MSG|d||"z"`,
 		"shop|-ERR||Stale Connection|"}
@@ -88,7 +86,7 @@ func TestNATSRequests(t *testing.T) {
 // that follows, and the first of each error and of what is notable.
 func TestStoryOfRequests(t *testing.T) {
 	value := func(v string) []payload { return []payload{{bytes: []byte(v)}} }
-	h := &history{Wrong: "order 1", Failed: time.Second, Requests: []request{
+	h := &History{Wrong: "order 1", Failed: time.Second, Requests: []Request{
 		{Client: "a", API: "Fetch", payloads: value("order 12")},
 		{Client: "a", API: "OffsetCommit", Detail: "before"},
 		{Client: "a", API: "Fetch", payloads: value("order 1")},
@@ -101,7 +99,7 @@ func TestStoryOfRequests(t *testing.T) {
 	}}
 	h.traceWrong()
 	var got []string
-	for _, l := range h.mainLines() {
+	for _, l := range h.MainLines() {
 		got = append(got, l.Text)
 	}
 	want := []string{`a: Fetch to node 0 with "order 1"`, "a: OffsetCommit to node 0 (after)", "b: EndTxn to node 0 (abort)",
@@ -113,10 +111,10 @@ func TestStoryOfRequests(t *testing.T) {
 
 // TestRequestsAreBounded checks that a long run keeps its errors and its end.
 func TestRequestsAreBounded(t *testing.T) {
-	var l requestLog
+	var l RequestLog
 	const count = 2 * requestsMax
 	for i := range time.Duration(count) {
-		q := request{At: i}
+		q := Request{At: i}
 		if i%100 == 0 {
 			q.Error = connectionLost
 		}

@@ -1,4 +1,4 @@
-package chaos
+package history
 
 import (
 	"cmp"
@@ -6,16 +6,29 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
-
-	"github.com/troupe-broker/troupe/sim/bubble"
 )
 
-// requestLog pairs requests with their responses, and keeps a bounded number of them.
-type requestLog struct {
+// Traffic is a frame between a client and a node, or the end of their connection.
+type Traffic struct {
+	Node int
+	// Connection is a number that no other connection has.
+	Connection int
+	// Client names the connection's host. If it is empty, the client's own name is shown.
+	Client string
+	// Request and Response are frames without their length prefix. At most one is set.
+	Request, Response []byte
+	// NATS is set if Request and Response are bytes of the NATS protocol.
+	NATS bool
+	// Lost is set if the connection was lost, and Closed if the client has ended it.
+	Lost, Closed bool
+}
+
+// RequestLog pairs requests with their responses, and keeps a bounded number of them.
+type RequestLog struct {
 	connections map[int]*observedConn
 	// topics has the names of the topic ids that Metadata responses have shown.
 	topics   map[[16]byte]string
-	finished []request
+	finished []Request
 	omitted  int
 	// payloadBytes is the size of the payloads that were kept.
 	payloadBytes int
@@ -35,7 +48,7 @@ type observedConn struct {
 }
 
 type pendingRequest struct {
-	request
+	Request
 	// key, version and correlation are from the header of a Kafka request.
 	key, version int16
 	correlation  int32
@@ -58,7 +71,8 @@ const (
 	noResponse     = "no response"
 )
 
-func (l *requestLog) observe(now time.Duration, t bubble.Traffic) {
+// Observe records traffic. It keeps no reference to the frames.
+func (l *RequestLog) Observe(now time.Duration, t Traffic) {
 	if l.connections == nil {
 		l.connections = map[int]*observedConn{}
 		l.topics = map[[16]byte]string{}
@@ -68,7 +82,7 @@ func (l *requestLog) observe(now time.Duration, t bubble.Traffic) {
 		if t.Request == nil {
 			return
 		}
-		c = &observedConn{client: t.Client, node: int(t.Node)}
+		c = &observedConn{client: t.Client, node: t.Node}
 		l.connections[t.Connection] = c
 	}
 	switch {
@@ -93,8 +107,8 @@ func (l *requestLog) observe(now time.Duration, t bubble.Traffic) {
 const usualWait = 5 * time.Second
 
 // unanswered returns the request as one that gets no response.
-func (p *pendingRequest) unanswered(now time.Duration, lost bool) request {
-	q := p.request
+func (p *pendingRequest) unanswered(now time.Duration, lost bool) Request {
+	q := p.Request
 	q.Took = now - q.At
 	switch {
 	case lost:
@@ -108,14 +122,14 @@ func (p *pendingRequest) unanswered(now time.Duration, lost bool) request {
 }
 
 // newRequest returns a request of this connection.
-func (c *observedConn) newRequest(now time.Duration, api string) request {
-	return request{At: now, Client: cmp.Or(c.client, "client"), Node: c.node, API: api}
+func (c *observedConn) newRequest(now time.Duration, api string) Request {
+	return Request{At: now, Client: cmp.Or(c.client, "client"), Node: c.node, API: api}
 }
 
 // await adds a request that waits for its response.
-func (l *requestLog) await(now time.Duration, c *observedConn, p pendingRequest) {
+func (l *RequestLog) await(now time.Duration, c *observedConn, p pendingRequest) {
 	if len(c.pending) == pendingMax {
-		oldest := c.pending[0].request
+		oldest := c.pending[0].Request
 		c.pending = c.pending[1:]
 		l.finish(now, oldest)
 	}
@@ -134,21 +148,21 @@ func (c *observedConn) answered(matches func(*pendingRequest) bool) (p pendingRe
 	return p, false
 }
 
-func (l *requestLog) finish(now time.Duration, q request) {
+func (l *RequestLog) finish(now time.Duration, q Request) {
 	if len(l.finished) == requestsMax {
 		l.thin()
 	}
 	q.Took = now - q.At
-	q.Topic = clip(q.Topic, textMax)
-	q.Detail = clip(q.Detail, textMax)
+	q.Topic = Clip(q.Topic, TextMax)
+	q.Detail = Clip(q.Detail, TextMax)
 	l.finished = append(l.finished, q)
 }
 
 // thin drops half of the requests of one class: of those without records and errors if they are
 // many, else of those with records, else of those with errors. It chooses them by chance, because
 // every second one could be all of one client's.
-func (l *requestLog) thin() {
-	class := func(q *request) int {
+func (l *RequestLog) thin() {
+	class := func(q *Request) int {
 		if q.Error != "" {
 			return 2
 		}
@@ -160,12 +174,12 @@ func (l *requestLog) thin() {
 	}
 	thinned := slices.IndexFunc(counts[:], func(n int) bool { return n >= len(l.finished)/5 })
 	chance := rand.New(rand.NewPCG(uint64(l.omitted), 0))
-	l.finished = slices.DeleteFunc(l.finished, func(q request) bool { return class(&q) == thinned && chance.IntN(2) == 0 })
+	l.finished = slices.DeleteFunc(l.finished, func(q Request) bool { return class(&q) == thinned && chance.IntN(2) == 0 })
 	l.omitted += requestsMax - len(l.finished)
 }
 
 // keep adds a copy of records to a request, as long as there is room.
-func (l *requestLog) keep(q *request, p payload) {
+func (l *RequestLog) keep(q *Request, p payload) {
 	if l.payloadBytes+len(p.bytes) <= payloadBytesMax {
 		l.payloadBytes += len(p.bytes)
 		p.bytes = slices.Clone(p.bytes)
@@ -173,14 +187,14 @@ func (l *requestLog) keep(q *request, p payload) {
 	}
 }
 
-// all returns the requests in the order in which they were sent, the pending ones included.
-func (l *requestLog) all(now time.Duration) []request {
+// All returns the requests in the order in which they were sent, the pending ones included.
+func (l *RequestLog) All(now time.Duration) []Request {
 	all := slices.Clone(l.finished)
 	for _, number := range slices.Sorted(maps.Keys(l.connections)) {
 		for _, p := range l.connections[number].pending {
 			all = append(all, p.unanswered(now, false))
 		}
 	}
-	slices.SortStableFunc(all, func(a, b request) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(all, func(a, b Request) int { return cmp.Compare(a.At, b.At) })
 	return all
 }

@@ -1,4 +1,4 @@
-package chaos
+package history
 
 import (
 	"bytes"
@@ -65,7 +65,7 @@ func (op *natsOp) cutSize() int {
 }
 
 // natsSent records what a NATS client has sent.
-func (l *requestLog) natsSent(now time.Duration, c *observedConn, sent []byte) {
+func (l *RequestLog) natsSent(now time.Duration, c *observedConn, sent []byte) {
 	readNATSOps(&c.sent, sent, func(op natsOp) {
 		if len(op.args) == 0 {
 			return
@@ -75,7 +75,7 @@ func (l *requestLog) natsSent(now time.Duration, c *observedConn, sent []byte) {
 		case "CONNECT":
 			var options struct{ Name string }
 			_ = json.Unmarshal([]byte(op.rest), &options) // a name is optional
-			c.client = cmp.Or(c.client, clip(options.Name, valueMax), "nats")
+			c.client = cmp.Or(c.client, Clip(options.Name, valueMax), "nats")
 			q.Client = c.client
 		case "SUB":
 			q.Topic = op.args[0]
@@ -87,7 +87,7 @@ func (l *requestLog) natsSent(now time.Duration, c *observedConn, sent []byte) {
 			}
 			// A pull is answered by messages with their own subjects.
 			if len(op.args) > 1 && !strings.Contains(q.Topic, ".CONSUMER.MSG.NEXT.") {
-				l.await(now, c, pendingRequest{request: q, reply: op.args[1]})
+				l.await(now, c, pendingRequest{Request: q, reply: op.args[1]})
 				return
 			}
 		default:
@@ -98,21 +98,21 @@ func (l *requestLog) natsSent(now time.Duration, c *observedConn, sent []byte) {
 }
 
 // natsReceived records what a NATS client has received: responses, messages and errors.
-func (l *requestLog) natsReceived(now time.Duration, c *observedConn, received []byte) {
+func (l *RequestLog) natsReceived(now time.Duration, c *observedConn, received []byte) {
 	readNATSOps(&c.received, received, func(op natsOp) {
 		q := c.newRequest(now, op.name)
 		switch {
 		case op.name == "-ERR":
-			q.Error = clip(strings.Trim(op.rest, "'"), textMax)
+			q.Error = Clip(strings.Trim(op.rest, "'"), TextMax)
 		case op.name == "MSG" && len(op.args) > 0:
 			p, isResponse := c.answered(func(p *pendingRequest) bool { return p.reply == op.args[0] })
 			status := op.status()
 			switch {
 			case isResponse:
-				q = p.request
+				q = p.Request
 				q.Error = cmp.Or(status, op.apiError())
 				if q.Records > 0 {
-					q.Detail = clip(string(op.body), 2*valueMax)
+					q.Detail = Clip(string(op.body), 2*valueMax)
 				}
 			case status != "": // heartbeats and the ends of pulls
 				q.Topic = op.args[0]
@@ -132,7 +132,7 @@ func (l *requestLog) natsReceived(now time.Duration, c *observedConn, received [
 // status returns the status in a message's header, such as "503"; empty if there is none.
 func (op *natsOp) status() string {
 	first, _, _ := bytes.Cut(op.header, []byte("\n"))
-	return clip(strings.TrimSpace(strings.TrimPrefix(string(first), "NATS/1.0")), textMax)
+	return Clip(strings.TrimSpace(strings.TrimPrefix(string(first), "NATS/1.0")), TextMax)
 }
 
 // apiError returns the error in a response of JetStream; empty if there is none.
@@ -146,5 +146,5 @@ func (op *natsOp) apiError() string {
 	if !bytes.Contains(op.body, []byte(`"error"`)) || json.Unmarshal(op.body, &response) != nil || response.Error.Description == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s (%d)", clip(response.Error.Description, textMax), response.Error.Code)
+	return fmt.Sprintf("%s (%d)", Clip(response.Error.Description, TextMax), response.Error.Code)
 }

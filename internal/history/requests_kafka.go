@@ -1,4 +1,4 @@
-package chaos
+package history
 
 import (
 	"cmp"
@@ -15,7 +15,7 @@ import (
 )
 
 // kafkaRequest records a request. Of one that cannot be decoded it records the kind alone.
-func (l *requestLog) kafkaRequest(now time.Duration, c *observedConn, frame []byte) {
+func (l *RequestLog) kafkaRequest(now time.Duration, c *observedConn, frame []byte) {
 	header := kbin.Reader{Src: frame}
 	p := pendingRequest{key: header.Int16(), version: header.Int16(), correlation: header.Int32()}
 	id := header.NullableString()
@@ -24,29 +24,29 @@ func (l *requestLog) kafkaRequest(now time.Duration, c *observedConn, frame []by
 		return
 	}
 	if c.client == "" && id != nil {
-		c.client = clip(*id, valueMax)
+		c.client = Clip(*id, valueMax)
 	}
-	p.request = c.newRequest(now, kmsg.NameForKey(p.key))
+	p.Request = c.newRequest(now, kmsg.NameForKey(p.key))
 	body.SetVersion(p.version)
 	if body.IsFlexible() {
 		kmsg.SkipTags(&header)
 	}
 	if body.ReadFrom(header.Src) == nil {
-		describer{l, &p.request}.request(body)
+		describer{l, &p.Request}.sent(body)
 	}
 	if p.key == kmsg.Fetch.Int16() {
 		c.fetched = cmp.Or(p.Topic, c.fetched)
 		p.Topic = c.fetched
 	}
 	if produce, ok := body.(*kmsg.ProduceRequest); ok && produce.Acks == 0 {
-		l.finish(now, p.request)
+		l.finish(now, p.Request)
 		return
 	}
 	l.await(now, c, p)
 }
 
 // kafkaResponse completes a request with its response.
-func (l *requestLog) kafkaResponse(now time.Duration, c *observedConn, frame []byte) {
+func (l *RequestLog) kafkaResponse(now time.Duration, c *observedConn, frame []byte) {
 	header := kbin.Reader{Src: frame}
 	correlation := header.Int32()
 	p, found := c.answered(func(p *pendingRequest) bool { return p.correlation == correlation })
@@ -60,19 +60,19 @@ func (l *requestLog) kafkaResponse(now time.Duration, c *observedConn, frame []b
 			kmsg.SkipTags(&header)
 		}
 		if body.ReadFrom(header.Src) == nil {
-			describer{l, &p.request}.response(body)
+			describer{l, &p.Request}.response(body)
 		}
 	}
-	l.finish(now, p.request)
+	l.finish(now, p.Request)
 }
 
 // describer fills in a request from the messages of Kafka's protocol.
 type describer struct {
-	log *requestLog
-	q   *request
+	log *RequestLog
+	q   *Request
 }
 
-func (d describer) request(body kmsg.Request) {
+func (d describer) sent(body kmsg.Request) {
 	switch m := body.(type) {
 	case *kmsg.ProduceRequest:
 		if m.Acks >= 0 {
@@ -219,14 +219,14 @@ func (d describer) topic(name string, id [16]byte) string {
 	switch {
 	case d.q.Topic == "" || d.q.Topic == name:
 		d.q.Topic = name
-	case name != "" && len(d.q.Topic) <= textMax && !slices.Contains(strings.Fields(d.q.Topic), name):
+	case name != "" && len(d.q.Topic) <= TextMax && !slices.Contains(strings.Fields(d.q.Topic), name):
 		d.q.Topic += " " + name
 	}
 	return name
 }
 
 func (d describer) detail(format string, args ...any) {
-	if len(d.q.Detail) > textMax {
+	if len(d.q.Detail) > TextMax {
 		return
 	}
 	if d.q.Detail != "" {

@@ -1,4 +1,4 @@
-package chaos
+package history
 
 import (
 	"bytes"
@@ -39,12 +39,12 @@ const (
 )
 
 // decodeValues sets Values and HasWrong. A value that contains wrong is shown first.
-func (q *request) decodeValues(wrong string) {
+func (q *Request) decodeValues(wrong string) {
 	var shown []string
 	for _, p := range q.payloads {
 		for _, v := range p.values() {
 			switch {
-			case !q.HasWrong && containsWord(v, wrong):
+			case !q.HasWrong && ContainsWord(v, wrong):
 				q.HasWrong = true
 				shown = append([]string{quote(v)}, shown[:min(len(shown), valuesShown-1)]...)
 			case len(shown) < valuesShown:
@@ -66,9 +66,9 @@ func quote(value []byte) string {
 	return strconv.Quote(string(value))
 }
 
-// containsWord reports whether value contains word without a letter or digit next to it: "order 12"
+// ContainsWord reports whether value contains word without a letter or digit next to it: "order 12"
 // does not contain "order 1".
-func containsWord(value []byte, word string) bool {
+func ContainsWord(value []byte, word string) bool {
 	inWord := func(r rune, _ int) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
 	for from := 0; word != ""; from++ {
 		at := bytes.Index(value[from:], []byte(word))
