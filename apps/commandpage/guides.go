@@ -7,6 +7,7 @@ var commandGuides = map[string]string{
 	"backup create":       "operate/backup.md#make-a-backup",
 	"backup prune":        "operate/backup.md#delete-old-backups",
 	"backup verify":       "operate/backup.md#verify-a-backup",
+	"chaos":               "develop/chaos.md",
 	"cluster balance":     "operate/balance.md#rebalance-the-cluster",
 	"cluster recover":     "operate/restore.md#recover-a-cluster",
 	"cluster upgrade":     "operate/upgrade.md#finish-the-upgrade",

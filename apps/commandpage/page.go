@@ -17,7 +17,7 @@ const commandsPreface = `# Commands
 <!-- Made by "troupe config commands --manual > docs/reference/commands.md" from the commands themselves. -->
 
 Each command prints its full description, its flags and examples with ` + "`--help`" + `.
-The exit code is 0 after success, 1 after a failure, 2 for an error in the command line, and 3 for an incompatible schema.
+The exit code is 0 after success, 1 after a failure, 2 for an error in the command line, and 3 for an incompatible schema or a finding of a chaos test.
 A duration needs a unit, as in 30s, 1h30m, 7d, "2 hours" or PT5M.
 If a command's own table repeats a shared flag, that row applies.
 `

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/apps/chaos"
 	"github.com/troupe-broker/troupe/apps/kafkaimage"
 	"github.com/troupe-broker/troupe/internal/format/units"
 	"github.com/troupe-broker/troupe/internal/memory"
@@ -116,7 +117,8 @@ func newRoot() *cobra.Command {
 	addSection(root, "Connect other systems", newConnect(), newTable(), newMirror())
 	addSection(root, "Run a cluster", newCluster(), newNode(), newPartition(), newConfig(), newApply(), newExport())
 	addSection(root, "Control access", newUser(), newACL(), newQuota(), newCert())
-	addSection(root, "Find problems", newDoctor(), newExplain(), newConsole(), newReady(), newLog(), newMetadata())
+	addSection(root, "Find problems", newDoctor(), newExplain(), newConsole(), newReady(), newLog(), newMetadata(),
+		chaos.Command(stopOnSignal, exitWith(chaos.ExitFinding)))
 	addSection(root, "Back up and recover", newBackup(), newRestore(), newSalvage())
 	kubernetes := newKubernetes()
 	kubernetes.Hidden = true // only the Helm chart runs it

@@ -174,7 +174,9 @@ func (l *RequestLog) thin() {
 	}
 	thinned := slices.IndexFunc(counts[:], func(n int) bool { return n >= len(l.finished)/5 })
 	chance := rand.New(rand.NewPCG(uint64(l.omitted), 0))
-	l.finished = slices.DeleteFunc(l.finished, func(q Request) bool { return class(&q) == thinned && chance.IntN(2) == 0 })
+	l.finished = slices.DeleteFunc(l.finished, func(q Request) bool {
+		return class(&q) == thinned && chance.IntN(2) == 0
+	})
 	l.omitted += requestsMax - len(l.finished)
 }
 

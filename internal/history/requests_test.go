@@ -54,7 +54,8 @@ func TestKafkaErrors(t *testing.T) {
 	response := &kmsg.CreateTopicsResponse{Topics: []kmsg.CreateTopicsResponseTopic{{Topic: "orders", ErrorCode: 36}}}
 	var l RequestLog
 	for correlation := range int32(2) {
-		l.Observe(0, Traffic{Client: "shop 1", Request: kmsg.NewRequestFormatter().AppendRequest(nil, body, correlation)[4:]})
+		l.Observe(0, Traffic{Client: "shop 1",
+			Request: kmsg.NewRequestFormatter().AppendRequest(nil, body, correlation)[4:]})
 	}
 	l.Observe(1, Traffic{Response: response.AppendTo(kbin.AppendInt32(nil, 0))})
 	l.Observe(2, Traffic{Lost: true})

@@ -14,7 +14,7 @@ import (
 
 // explanation is what is known of a seed's failure.
 type explanation struct {
-	// History is that of the run with the fewest faults.
+	// History is from the run with the fewest faults.
 	*history.History
 	Test string
 	Seed uint64
@@ -43,7 +43,9 @@ func (s *seedRun) explain(t *testing.T, h *history.History, repeatable bool) {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), limit)
 		defer cancel()
-		faults = e.findCause(func(faults faultSet) (*history.History, error) { return runTrial(ctx, s, faults) }, faults)
+		faults = e.findCause(func(faults faultSet) (*history.History, error) {
+			return runTrial(ctx, s, faults)
+		}, faults)
 	}
 	e.Replay = fmt.Sprintf("-run '%s' -chaos.seed %d", strings.ReplaceAll(runPattern(s.test), "'", `'\''`), s.seed)
 	if tags := buildTags(); tags != "" {

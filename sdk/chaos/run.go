@@ -124,7 +124,8 @@ func describeSkipped(skipped []*seedRun) string {
 		seeds[s.skipped] = append(seeds[s.skipped], fmt.Sprint(s.seed))
 	}
 	for i, reason := range reasons {
-		reasons[i] = fmt.Sprintf("skipped seed %s: %s", history.Clip(strings.Join(seeds[reason], ", "), history.TextMax), reason)
+		reasons[i] = fmt.Sprintf("skipped seed %s: %s",
+			history.Clip(strings.Join(seeds[reason], ", "), history.TextMax), reason)
 	}
 	return strings.Join(reasons, "; ")
 }

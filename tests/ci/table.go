@@ -201,6 +201,7 @@ func operationJobs() []*job {
 }
 
 func clientJobs() []*job {
+	const parallel = "-parallel 6" // for tests that mostly wait
 	return slices.Concat(
 		group(job{name: "sdk", watches: clients},
 			job{name: "client", packages: "sdk tests/sdk"},
@@ -214,6 +215,11 @@ func clientJobs() []*job {
 			job{name: "codecs", packages: "tests/codecs", watches: "sdk/schema internal/format internal/registry"},
 			job{name: "examples", packages: "examples/..."},
 			job{name: "released-examples", script: "tests/releases/examples"}),
+		group(job{name: "services", packages: "tests/chaos", watches: "apps/chaos internal/history", needs: "docs"},
+			job{name: "decisions", packages: "apps/chaos"},
+			job{name: "bugs", run: "BugsAreFound", flags: parallel + " -runs 10", role: ungated},
+			job{name: "corrections", run: "CorrectionsPass|StreamsPasses", flags: parallel, role: ungated},
+			job{name: "rest", flags: parallel}),
 		group(job{name: "streams", packages: "sdk/streams", watches: "sdk/streams"},
 			job{name: "memory", run: "MemoryIsBounded", lanes: 3},
 			job{name: "a-p", run: "^Test[A-P]"},
@@ -329,6 +335,8 @@ func deployJobs() []*job {
 			job{name: "testcontainers", run: "ContainersOfTestcontainers"}),
 		group(frameworks, pages("flink", "^flink"), pages("spark", "^spark"), pages("spring", "^spring-boot"),
 			pages("testing", "^testing-(java|python)")),
+		[]*job{{name: "manual/chaos", packages: "tests/manual", run: "DocumentedCommands", subtests: "^chaos",
+			needs: "docs", env: allRounds, role: ungated}},
 		group(manual, pages("a-c", "^[a-c]"), pages("d-m", "^[d-m]"), pages("n-z", "^[n-z]"), job{name: "rest"}),
 		[]*job{
 			{name: "packages", packages: "tests/packages", watches: "deploy apps/health .ci/release", needs: "deploy"},

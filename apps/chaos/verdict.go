@@ -1,0 +1,234 @@
+package chaos
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/history"
+)
+
+// The verdicts on a fault.
+const (
+	passed     = "ok"
+	notReached = "not reached"
+	failed     = "failed"
+	stalled    = "stuck"
+)
+
+// verdict is what a fault has shown. It is part of the output of --json.
+type verdict struct {
+	Fault   kind   `json:"fault"`
+	Verdict string `json:"verdict"`
+	// Reason explains a verdict without wrong results.
+	Reason     string `json:"reason,omitempty"`
+	Lost       wrong  `json:"lost"`
+	Doubled    wrong  `json:"doubled"`
+	Changed    wrong  `json:"changed"`
+	Unexpected wrong  `json:"unexpected"`
+	// Record is the input from which the first wrong result seems to come.
+	Record string   `json:"record,omitempty"`
+	Story  []string `json:"story,omitempty"`
+	// Output has the last lines of a service that is stuck.
+	Output       []string `json:"output,omitempty"`
+	Cause        string   `json:"cause,omitempty"`
+	Fix          string   `json:"fix,omitempty"`
+	Reruns       int      `json:"reruns"`
+	FailedReruns int      `json:"failed_reruns"`
+	Repeat       string   `json:"repeat,omitempty"`
+	Timeline     string   `json:"timeline,omitempty"`
+	Seconds      float64  `json:"seconds"`
+}
+
+// wrong is the results that are wrong in one way.
+type wrong struct {
+	Count int `json:"count"`
+	// Results has the first ones, and Expected what each of them should be if it has changed.
+	Results  []string `json:"results,omitempty"`
+	Expected []string `json:"expected,omitempty"`
+}
+
+// A report lists wrongMax results of each sort, and a line of text shows wrongShown.
+const (
+	wrongMax   = 100
+	wrongShown = 3
+)
+
+func newWrong(results []string) wrong {
+	w := wrong{Count: len(results)}
+	for _, result := range results[:min(len(results), wrongMax)] {
+		w.Results = append(w.Results, text.Escape(text.Clip(result, history.TextMax)))
+	}
+	return w
+}
+
+func newVerdict(k kind, d *difference) *verdict {
+	var got, want []string
+	for _, c := range d.changed {
+		got, want = append(got, c.got), append(want, c.want)
+	}
+	v := &verdict{Fault: k, Verdict: failed, Lost: newWrong(d.lost), Doubled: newWrong(d.doubled),
+		Changed: newWrong(got), Unexpected: newWrong(d.unexpected)}
+	v.Changed.Expected = newWrong(want).Results
+	return v
+}
+
+func (v *verdict) isFinding() bool { return v.Verdict == failed || v.Verdict == stalled }
+
+// judge returns the verdict on a run that has ended.
+func judge(r *run, o outcome) *verdict {
+	k := r.fault.kind
+	if o.isStuck {
+		return &verdict{Fault: k, Verdict: stalled, Reason: o.left}
+	}
+	d := compare(r.usual.expected, o.results, r.options.atLeastOnce)
+	v := &verdict{Fault: k, Verdict: passed}
+	if topic := r.deadLetterTopic(len(d.lost)); topic != "" {
+		v.Reason = fmt.Sprintf("%s missing, and as many records went to %s", text.Plural(len(d.lost), "result"), topic)
+		d.lost = nil
+	}
+	if !d.isEmpty() {
+		return newVerdict(k, &d)
+	}
+	shots := r.watch.shots
+	if !slices.ContainsFunc(shots, func(s *shot) bool { return s.miss == "" }) {
+		v.Verdict = notReached
+		v.Reason = "no request has triggered it"
+		if len(shots) > 0 {
+			v.Reason = shots[0].miss
+		}
+	}
+	return v
+}
+
+// deadLetterTopic returns the topic that has taken the records of a rejected write: the service
+// writes to it only in this run, and at least as many records as are missing. It is empty if there
+// is none.
+func (r *run) deadLetterTopic(missing int) string {
+	for topic, count := range r.watch.traffic.produced {
+		if r.fault.kind == rejectedWrite && missing > 0 && r.usual.produced[topic] == 0 && count >= int64(missing) {
+			return topic
+		}
+	}
+	return ""
+}
+
+// fired returns the fault with the records at which it has fired.
+func (r *run) fired() fault {
+	f := fault{kind: r.fault.kind}
+	for _, s := range r.watch.shots {
+		f.at = append(f.at, s.at)
+	}
+	return f
+}
+
+// explain adds the story and the advice to a finding, and writes its timeline.
+func explain(v *verdict, r *run, o outcome) error {
+	word := ""
+	// A changed result, such as a sum, comes from many records.
+	if first := slices.Concat(v.Lost.Results, v.Doubled.Results); len(first) > 0 {
+		if record, found := r.input.source(first[0]); record != nil {
+			word = found
+			v.Record = fmt.Sprintf("%s-%d at %d", record.Topic, record.Partition, record.Offset)
+		}
+	}
+	if v.Verdict == stalled {
+		for _, line := range r.service.lastOutput() {
+			v.Output = append(v.Output, text.Escape(line))
+		}
+	}
+	v.Cause, v.Fix = advise(v, r.watch.traffic.library)
+	h := r.recorder.failure(o.end, strings.Join(v.summary(), "\n"), word)
+	v.Story = story(h)
+	page := history.Timeline{History: h, Test: "troupe chaos", Verdict: string(v.Fault), Replay: v.Repeat,
+		Needed: h.DrawnFaults()}
+	v.Timeline = filepath.Join(r.options.timelines, "chaos-"+string(v.Fault)+".html")
+	if err := page.Write(v.Timeline); err != nil {
+		return fmt.Errorf("write the timeline: %w", err)
+	}
+	return nil
+}
+
+// story returns the few events that have led to a finding. The timeline has the others.
+func story(h *history.History) (lines []string) {
+	const storyMax, lineMax = 10, 160
+	all := h.MainLines()
+	all = slices.DeleteFunc(all, func(l history.Line) bool { return l.At >= h.Failed })
+	surplus := len(all) - storyMax
+	for _, l := range slices.Backward(all) {
+		if surplus > 0 && l.Kind != history.FaultLine {
+			surplus--
+			continue
+		}
+		l.Text = text.Escape(text.Clip(l.Text, lineMax))
+		lines = append(lines, l.String())
+	}
+	slices.Reverse(lines)
+	return lines
+}
+
+// summary returns a line for each way in which results are wrong, or one line with the verdict.
+func (v *verdict) summary() (lines []string) {
+	for _, sort := range []struct {
+		name string
+		wrong
+	}{{"LOST", v.Lost}, {"DOUBLED", v.Doubled}, {"CHANGED", v.Changed}, {"UNEXPECTED", v.Unexpected}} {
+		if sort.Count > 0 {
+			lines = append(lines, fmt.Sprintf("%s %s: %s", sort.name, text.Count(sort.Count), sort.examples()))
+		}
+	}
+	switch {
+	case len(lines) > 0:
+		return lines
+	case v.Verdict == stalled:
+		return []string{"STUCK: " + v.Reason}
+	case v.Reason != "":
+		return []string{v.Verdict + ": " + v.Reason}
+	}
+	return []string{v.Verdict}
+}
+
+// headline returns the verdict in a word or two.
+func (v *verdict) headline() string {
+	headline, _, _ := strings.Cut(v.summary()[0], ":")
+	return headline
+}
+
+func (w *wrong) examples() string {
+	const resultMax = 80
+	var shown []string
+	for i, result := range w.Results[:min(len(w.Results), wrongShown)] {
+		shown = append(shown, text.Clip(result, resultMax))
+		if w.Expected != nil {
+			shown[i] += " instead of " + text.Clip(w.Expected[i], resultMax)
+		}
+	}
+	if w.Count > len(shown) {
+		shown = append(shown, "...")
+	}
+	return strings.Join(shown, ", ")
+}
+
+// details returns the lines that follow the summary of a finding.
+func (v *verdict) details() (lines []string) {
+	if !v.isFinding() {
+		return nil
+	}
+	if v.Record != "" {
+		lines = append(lines, "The first one matches the record in "+v.Record+".")
+	}
+	lines = append(lines, v.Story...)
+	if len(v.Output) > 0 {
+		lines = append(lines, "Last output:")
+	}
+	for _, line := range v.Output {
+		lines = append(lines, "  "+line)
+	}
+	lines = append(lines, "Usual cause: "+v.Cause, "Fix: "+v.Fix)
+	if v.Reruns > 0 {
+		lines = append(lines, fmt.Sprintf("Failed in %d of %s.", v.FailedReruns, text.Plural(v.Reruns, "rerun")))
+	}
+	return append(lines, "Repeat: "+v.Repeat, "Timeline: "+text.Escape(v.Timeline))
+}
