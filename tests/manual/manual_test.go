@@ -111,6 +111,7 @@ var installer = regexp.MustCompile(`^mvn |\b(pip|npm) install `)
 // costlyPages need the packages of ".ci/docs-tools all".
 var costlyPages = []string{
 	"flink.md", "spark.md", "spring-boot.md", "testing-java.md", "testing-python.md", "testing-javascript.md",
+	"chaos.md", // it takes minutes
 }
 
 // packagesOf returns the commands that point pip, npm, Maven and Spark at the packages that
