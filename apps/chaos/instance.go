@@ -75,7 +75,7 @@ func (i *instance) start(words []string, registry string, r *recorder) (*process
 	}
 	defer written.Close()
 	cmd := exec.Command(words[0], words[1:]...)
-	cmd.Env = append(environment(i.relay.bootstrap(), registry), "CHAOS_INSTANCE="+number, "PYTHONUNBUFFERED=1")
+	cmd.Env = append(environment(i.relay.bootstrap(), registry), "CHAOS_INSTANCE="+number)
 	cmd.Stdout = written
 	cmd.Stderr = written
 	i.mu.Lock()

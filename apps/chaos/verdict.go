@@ -230,5 +230,8 @@ func (v *verdict) details() (lines []string) {
 	if v.Reruns > 0 {
 		lines = append(lines, fmt.Sprintf("Failed in %d of %s.", v.FailedReruns, text.Plural(v.Reruns, "rerun")))
 	}
+	if v.Reruns > 0 && v.FailedReruns == 0 {
+		lines = append(lines, "The bug is rare, or the results also vary without this fault.")
+	}
 	return append(lines, "Repeat: "+v.Repeat, "Timeline: "+text.Escape(v.Timeline))
 }

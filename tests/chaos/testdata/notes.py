@@ -29,14 +29,14 @@ def shut_down(*_):
 
 
 append("pids.txt", str(os.getpid()).encode())
-print("started \x1b[2J</script><img src=x onerror=alert(1)>")
+print("started \x1b[2J</script><img src=x onerror=alert(1)>", flush=True)
 signal.signal(signal.SIGTERM, shut_down)
 if "slow-flush" in quirks:
     threading.Thread(target=flush_slowly, daemon=True).start()
 if "stale-lock" in quirks:
     lock = "lock-" + os.environ["CHAOS_INSTANCE"]
     if os.path.exists(lock):
-        print("waiting for", lock)
+        print("waiting for", lock, flush=True)
         time.sleep(600)
     append(lock, b"")
 
