@@ -19,9 +19,10 @@ var (
 			"(store_offsets in Python). If the service produces, store it after the delivery report.",
 		"java": "set enable.auto.commit=false, and commit only after the threads and sends of those records have " +
 			"finished. In Spring, let the listener return only then.",
-		"kafkajs": "await all work in eachMessage. In eachBatch, call resolveOffset only after it.",
-		"sarama":  "call MarkMessage only after the work, also if another goroutine does it.",
-		"kgo":     "use AutoCommitMarks, and call MarkCommitRecords only after the work.",
+		"kafkajs":  "await all work in eachMessage. In eachBatch, call resolveOffset only after it.",
+		"sarama":   "call MarkMessage only after the work, also if another goroutine does it.",
+		"kafka-go": "ReadMessage commits before it returns. Use FetchMessage, and CommitMessages after the work.",
+		"kgo":      "use AutoCommitMarks, and call MarkCommitRecords only after the work.",
 	}}
 	ignoredError = advice{"the error of a send is ignored, and the input is committed anyway.", map[string]string{
 		"": "wait for the result of each send before the commit, and retry or exit if it has failed.",
@@ -72,7 +73,7 @@ func advise(v *verdict, library string) (cause, fix string) {
 	case v.Fault == lostAck:
 		a = retriedWrite
 	}
-	return a.cause, cmp.Or(a.fixes[familyOf(library)], a.fixes[""])
+	return a.cause, cmp.Or(a.fixes[library], a.fixes[""])
 }
 
 // isSmaller reports whether the first changed result is less than expected, as a total is that
@@ -81,10 +82,15 @@ func isSmaller(changed wrong) bool {
 	return byLengthAndText(changed.Results[0], changed.Expected[0]) < 0
 }
 
-// familyOf returns the key in advice.fixes for the name that a client sends.
-func familyOf(library string) string {
-	if strings.HasPrefix(library, "confluent-kafka") || strings.Contains(library, "rdkafka") {
-		return "librdkafka"
+// familyOf returns the key in advice.fixes for a client's software name or its default client ID;
+// empty if there is none.
+func familyOf(name string) string {
+	for _, known := range [][2]string{{"confluent-kafka", "librdkafka"}, {"rdkafka", "librdkafka"},
+		{"apache-kafka-java", "java"}, {"kafkajs", "kafkajs"}, {"sarama", "sarama"}, {"kafka-go", "kafka-go"},
+		{"kgo", "kgo"}} {
+		if strings.Contains(name, known[0]) {
+			return known[1]
+		}
 	}
-	return strings.TrimPrefix(library, "apache-kafka-")
+	return ""
 }

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"time"
@@ -44,6 +45,9 @@ func (c *connection) request(frame []byte) (forward []byte, keep bool) {
 	defer w.recorder.observe(sent) // after the fault, which must not wait for it
 	if q == nil {
 		return frame, true
+	}
+	if q.Key() == kmsg.JoinGroup.Int16() {
+		w.traffic.library = cmp.Or(w.traffic.library, familyOf(clientIDOf(frame)))
 	}
 	e := &exchange{request: q}
 	e.action, e.extents = w.traffic.request(c.process.client, q)

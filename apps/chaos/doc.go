@@ -6,5 +6,5 @@
 // passes on, and can harm that instance at that very request.
 //
 // The decisions have no input or output: trigger chooses the requests, ending decides when a run is
-// over, and compare finds the differences. docs/design/chaos.md gives the reasons for their rules.
+// over, and compare finds the differences. docs/design/services.md has the reasons.
 package chaos

@@ -59,7 +59,7 @@ type traffic struct {
 	groups map[string]bool
 	// rebalanced is when a member last got an assignment.
 	rebalanced time.Time
-	// library is the name of the Kafka client; empty if it is not known.
+	// library is the family of the Kafka client; empty if it is not known.
 	library string
 	// hasConnected is set after the first request, and isSecured after an attempt at TLS or SASL.
 	hasConnected, isSecured bool
@@ -81,7 +81,7 @@ func (t *traffic) request(c *client, request kmsg.Request) (action, []extent) {
 	t.hasConnected = true
 	switch q := request.(type) {
 	case *kmsg.ApiVersionsRequest:
-		t.library = cmp.Or(t.library, q.ClientSoftwareName)
+		t.library = cmp.Or(t.library, familyOf(q.ClientSoftwareName))
 	case *kmsg.SASLHandshakeRequest:
 		t.isSecured = true
 	case *kmsg.JoinGroupRequest:

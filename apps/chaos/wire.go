@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"encoding/binary"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -25,6 +26,13 @@ func decodeRequest(frame []byte) (kmsg.Request, int32) {
 		return nil, correlation
 	}
 	return q, correlation
+}
+
+// clientIDOf returns the client ID in a request's header.
+func clientIDOf(frame []byte) string {
+	header := kbin.Reader{Src: frame}
+	header.Int64()
+	return *cmp.Or(header.NullableString(), new(""))
 }
 
 func correlationOf(response []byte) int32 { return (&kbin.Reader{Src: response}).Int32() }

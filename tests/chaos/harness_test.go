@@ -1,7 +1,7 @@
 //go:build integration && unix
 
 // Package chaos runs "troupe chaos" on services with real clients. The numbers C1 to C11 name
-// the statements in docs/design/chaos.md.
+// the statements in docs/design/services.md.
 package chaos
 
 import (
