@@ -41,6 +41,7 @@ func (r *run) inject(ctx context.Context, s *shot) {
 		sleep(ctx, handlerDelay)
 		span.Text = fmt.Sprintf("%s has fetched up to %s, and is frozen", p.name, describeEnds(s.extents))
 		miss = r.pause(ctx, s)
+		span.To = r.recorder.now()
 	case lostAck:
 		if !s.hasSucceeded(ctx) {
 			miss = "the write at which it fired has failed"

@@ -56,9 +56,9 @@ func (r *recorder) note(row, format string, args ...any) {
 	r.add(history.Line{At: r.now(), Kind: history.NoteLine, Row: row, Text: fmt.Sprintf(format, args...)})
 }
 
-// fault records a fault from its begin until now.
+// fault records a fault.
 func (r *recorder) fault(s history.Span) {
-	s.To = r.now()
+	s.To = max(s.To, s.From)
 	r.add(history.Line{At: s.From, Kind: history.FaultLine, Row: s.Row, Text: s.Text})
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,5 +77,7 @@ func (r *recorder) failure(end time.Duration, text, wrong string) *history.Histo
 	slices.SortStableFunc(h.Lines, func(a, b history.Line) int { return cmp.Compare(a.At, b.At) })
 	slices.SortStableFunc(h.Spans, func(a, b history.Span) int { return cmp.Compare(a.From, b.From) })
 	h.SetRequests(&r.requests)
+	// The end of the run cuts requests short.
+	h.Requests = slices.DeleteFunc(h.Requests, func(q history.Request) bool { return q.At+q.Took > end })
 	return &h
 }

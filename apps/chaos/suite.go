@@ -146,9 +146,13 @@ func (s *suite) try(ctx context.Context, f fault) (*verdict, error) {
 
 // rerun counts how often a finding comes back.
 func (s *suite) rerun(ctx context.Context, v *verdict, f fault, isTimed bool) error {
+	// The finding has had the whole time to settle. Its reruns wait only as long as the service needs.
+	hasty := *s
+	hasty.options = new(*s.options)
+	hasty.options.settle = min(s.options.settle, 3*time.Second+2*s.usual.lag)
 	for v.Reruns < s.options.reruns {
 		title := fmt.Sprintf("%s: %s, rerun %d of %d", f.kind, v.headline(), v.Reruns+1, s.options.reruns)
-		r, o, err := s.run(ctx, title, f, isTimed)
+		r, o, err := hasty.run(ctx, title, f, isTimed)
 		if err != nil {
 			return err
 		}

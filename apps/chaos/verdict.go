@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -113,60 +112,6 @@ func (r *run) deadLetterTopic(missing int) string {
 		}
 	}
 	return ""
-}
-
-// fired returns the fault with the records at which it has fired.
-func (r *run) fired() fault {
-	f := fault{kind: r.fault.kind}
-	for _, s := range r.watch.shots {
-		f.at = append(f.at, s.at)
-	}
-	return f
-}
-
-// explain adds the story and the advice to a finding, and writes its timeline.
-func explain(v *verdict, r *run, o outcome) error {
-	word := ""
-	// A changed result, such as a sum, comes from many records.
-	if first := slices.Concat(v.Lost.Results, v.Doubled.Results); len(first) > 0 {
-		if record, found := r.input.source(first[0]); record != nil {
-			word = found
-			v.Record = fmt.Sprintf("%s-%d at %d", record.Topic, record.Partition, record.Offset)
-		}
-	}
-	if v.Verdict == stalled {
-		for _, line := range r.service.lastOutput() {
-			v.Output = append(v.Output, text.Escape(line))
-		}
-	}
-	v.Cause, v.Fix = advise(v, r.watch.traffic.library)
-	h := r.recorder.failure(o.end, strings.Join(v.summary(), "\n"), word)
-	v.Story = story(h)
-	page := history.Timeline{History: h, Test: "troupe chaos", Verdict: string(v.Fault), Replay: v.Repeat,
-		Needed: h.DrawnFaults()}
-	v.Timeline = filepath.Join(r.options.timelines, "chaos-"+string(v.Fault)+".html")
-	if err := page.Write(v.Timeline); err != nil {
-		return fmt.Errorf("write the timeline: %w", err)
-	}
-	return nil
-}
-
-// story returns the few events that have led to a finding. The timeline has the others.
-func story(h *history.History) (lines []string) {
-	const storyMax, lineMax = 10, 160
-	all := h.MainLines()
-	all = slices.DeleteFunc(all, func(l history.Line) bool { return l.At >= h.Failed })
-	surplus := len(all) - storyMax
-	for _, l := range slices.Backward(all) {
-		if surplus > 0 && l.Kind != history.FaultLine {
-			surplus--
-			continue
-		}
-		l.Text = text.Escape(text.Clip(l.Text, lineMax))
-		lines = append(lines, l.String())
-	}
-	slices.Reverse(lines)
-	return lines
 }
 
 // summary returns a line for each way in which results are wrong, or one line with the verdict.
