@@ -16,7 +16,8 @@ var (
 	earlyCommit = advice{"offsets are committed before the work is done.", map[string]string{
 		"": "commit an offset only after its result is stored, or its write is acknowledged.",
 		"librdkafka": "set enable.auto.offset.store=false, and store each offset after its work " +
-			"(store_offsets in Python). If the service produces, store it after the delivery report.",
+			"(store_offsets in Python). If the service produces, store it after the delivery report. An " +
+			"asynchronous commit without offsets needs this too.",
 		"java": "set enable.auto.commit=false, and commit only after the threads and sends of those records have " +
 			"finished. In Spring, let the listener return only then.",
 		"kafkajs":  "await all work in eachMessage. In eachBatch, call resolveOffset only after it.",

@@ -47,6 +47,9 @@ var brokerSettings = map[string]string{
 // cluster is the nodes of one run, and the command's own client.
 type cluster struct {
 	nodes [nodeCount]*node.Node
+	// machines and configs start a node again.
+	machines [nodeCount]node.Machine
+	configs  [nodeCount]*node.Config
 	// registry is the URL of the schema registry on each node.
 	registry [nodeCount]string
 	// own has the addresses of the listeners without a relay, separated by commas.
@@ -62,15 +65,15 @@ func startCluster(ctx context.Context, relays []*relay, partitions int) (*cluste
 		return nil, err
 	}
 	c := &cluster{}
-	var configs [nodeCount]*node.Config
 	var seeds [nodeCount]string
-	for i := range configs {
+	for i := range nodeCount {
 		settings, err := nodeSettings(i, relays)
 		if err != nil {
 			return nil, err
 		}
 		settings["num.partitions"] = strconv.Itoa(partitions)
-		configs[i], err = node.NewConfig(settings)
+		c.machines[i] = node.Machine{Disk: node.MemoryDisk(), Network: network}
+		c.configs[i], err = node.NewConfig(settings)
 		if err != nil {
 			return nil, err
 		}
@@ -81,13 +84,11 @@ func startCluster(ctx context.Context, relays []*relay, partitions int) (*cluste
 	starting, fail := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, func() { fail(ctx.Err()) })()
 	var all sync.WaitGroup
-	for i, config := range configs {
+	for i := range nodeCount {
 		all.Go(func() {
-			n, err := node.Machine{Disk: node.MemoryDisk(), Network: network}.Start(starting, config, io.Discard)
-			if err != nil {
+			if err := c.startNode(starting, i); err != nil {
 				fail(err)
 			}
-			c.nodes[i] = n
 		})
 	}
 	all.Wait()
@@ -105,6 +106,12 @@ func startCluster(ctx context.Context, relays []*relay, partitions int) (*cluste
 	c.own = strings.Join(seeds[:], ",")
 	c.admin = kadm.NewClient(c.client)
 	return c, nil
+}
+
+// startNode starts the node with this index, with the data that it had.
+func (c *cluster) startNode(ctx context.Context, index int) (err error) {
+	c.nodes[index], err = c.machines[index].Start(ctx, c.configs[index], io.Discard)
+	return err
 }
 
 // nodeSettings returns the settings of the node with this index, and connects the relays to it.

@@ -26,7 +26,7 @@ address it gets in KAFKA_BOOTSTRAP_SERVERS, or as {bootstrap} in its arguments.
   pause                freeze it until another instance has done its work
   lost-ack             write its records, and drop the response
   rejected-write       fail one write with an error that clients do not retry
-  node-down            kill the node that leads a partition and coordinates the group
+  node-down            restart the node that leads a partition and coordinates the group
 
 Exit codes: 0 no finding, 3 a finding, 1 no verdict, 2 a wrong command line.
 See docs/develop/chaos.md.`
@@ -86,7 +86,7 @@ func (o *options) addFlags(f *pflag.FlagSet) {
 	f.StringArrayVar(&o.outputs, "output", nil, "a `topic` whose committed records are results; repeatable")
 	f.BoolVar(&o.lastPerKey, "last-per-key", false, "of --output, compare only the last record of each key")
 	f.BoolVar(&o.atLeastOnce, "at-least-once", false, "accept repeated results")
-	f.StringArrayVar(&o.faults, "fault", nil,
+	f.StringArrayVar(&o.faultFlags, "fault", nil,
 		"run only this fault, and at these records: `NAME[@TOPIC/PARTITION:OFFSET,...]`; repeatable")
 	f.StringArrayVar(&o.schemas, "schema", nil,
 		"register a schema, which encodes the input if the subject is TOPIC-key or TOPIC-value: `SUBJECT=FILE`")

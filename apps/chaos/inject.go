@@ -15,6 +15,8 @@ const (
 	handlerDelay = 30 * time.Millisecond
 	// stopGrace is the time from SIGTERM to SIGKILL, as in Kubernetes.
 	stopGrace = 30 * time.Second
+	// downtime is how long a killed node stays down.
+	downtime = 5 * time.Second
 )
 
 // inject completes a fault that has fired, and records it.
@@ -54,7 +56,8 @@ func (r *run) inject(ctx context.Context, s *shot) {
 		node := r.leaders[s.at.partition]
 		span.Row = fmt.Sprint("node ", node)
 		span.Text = fmt.Sprintf("node %d, the leader of %s, is killed", node, s.at.partition)
-		r.killNode(node)
+		r.bounce(ctx, node)
+		span.To = r.recorder.now()
 	}
 	r.recorder.fault(span)
 	r.watch.locked(func() {
@@ -103,12 +106,17 @@ func (r *run) pause(ctx context.Context, s *shot) (miss string) {
 	return ""
 }
 
-func (r *run) killNode(node int) {
-	for _, i := range r.service.instances {
-		i.relay.refuse(node)
+// bounce kills a node, and starts it again. If it stayed down, a service whose own topics have one
+// replica would seem to be stuck.
+func (r *run) bounce(ctx context.Context, node int) {
+	err := r.cluster.nodes[node-1].Kill()
+	r.feeder.release()
+	if err == nil && sleep(ctx, downtime) {
+		err = persist(ctx, 100, func() error { return r.cluster.startNode(ctx, node-1) })
+		r.recorder.note(fmt.Sprint("node ", node), "node %d is back", node)
 	}
-	if err := r.cluster.nodes[node-1].Kill(); err != nil {
-		r.service.fail(fmt.Errorf("kill node %d: %w", node, err))
+	if err != nil {
+		r.service.fail(fmt.Errorf("restart node %d: %w", node, err))
 	}
 }
 

@@ -50,7 +50,10 @@ func readInput(ctx context.Context, o *options, parser func(topic string) *recor
 		in.topics = append(in.topics, topic)
 		all = append(all, records...)
 	}
-	return in, in.place(all, int32(o.partitions))
+	if err := in.place(all, int32(o.partitions)); err != nil {
+		return nil, err
+	}
+	return in, in.check(o.faults)
 }
 
 func (in *input) readFile(ctx context.Context, path string, parser *recordfile.Parser) ([]*kgo.Record, error) {
@@ -124,10 +127,12 @@ func (in *input) filled() []partition {
 }
 
 // check returns an error if a fault names a record that the input lacks.
-func (in *input) check(f fault) error {
-	for _, p := range f.at {
-		if count := len(in.records[p.partition]); f.kind.firesAt() != producing && p.offset >= int64(count) {
-			return fmt.Errorf("--fault %s: the input has %d records in %s", f, count, p.partition)
+func (in *input) check(faults []fault) error {
+	for _, f := range faults {
+		for _, p := range f.at {
+			if count := len(in.records[p.partition]); f.kind.firesAt() != producing && p.offset >= int64(count) {
+				return fmt.Errorf("--fault %s: the input has %d records in %s", f, count, p.partition)
+			}
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,15 +13,17 @@ import (
 
 // options are the command line.
 type options struct {
-	inputs, schemas, outputs, faults []string
-	group, reset, results            string
-	atLeastOnce, lastPerKey          bool
-	instances, partitions, reruns    int
-	settle, timeout                  time.Duration
-	json, verbose                    bool
-	junit, timelines                 string
+	inputs, schemas, outputs, faultFlags []string
+	group, reset, results                string
+	atLeastOnce, lastPerKey              bool
+	instances, partitions, reruns        int
+	settle, timeout                      time.Duration
+	json, verbose                        bool
+	junit, timelines                     string
 	// service is the program with its arguments.
 	service []string
+	// faults are read from faultFlags.
+	faults []fault
 }
 
 const (
@@ -32,8 +35,8 @@ const (
 
 var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
 
-// check returns the first mistake in the command line.
-func (o *options) check() error {
+// check reads the faults, and returns the first mistake in the command line.
+func (o *options) check() (err error) {
 	switch {
 	case len(o.service) == 0:
 		return errors.New("name the service's command after --, as in: -- python ledger.py")
@@ -54,10 +57,13 @@ func (o *options) check() error {
 	case o.settle < time.Second || o.timeout < time.Second:
 		return errors.New("--settle and --timeout must be at least 1s")
 	}
-	if found, err := os.Stat(o.timelines); err != nil || !found.IsDir() {
-		return fmt.Errorf("--timelines %s: there is no such directory", o.timelines)
+	for flag, dir := range map[string]string{"timelines": o.timelines, "junit": filepath.Dir(o.junit)} {
+		if found, err := os.Stat(dir); err != nil || !found.IsDir() {
+			return fmt.Errorf("--%s: there is no directory %s", flag, dir)
+		}
 	}
-	if _, err := parseFaults(o.faults); err != nil {
+	o.faults, err = parseFaults(o.faultFlags)
+	if err != nil {
 		return err
 	}
 	return o.checkTopics()

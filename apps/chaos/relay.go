@@ -84,9 +84,6 @@ func (r *relay) dial(port int) (net.Conn, int) {
 	return nil, 0
 }
 
-// refuse closes the port of a node that is down.
-func (r *relay) refuse(node int) { r.ports[node-1].Close() }
-
 // close closes the ports, and waits for the connections to end.
 func (r *relay) close() {
 	for _, port := range r.ports {

@@ -147,8 +147,8 @@ func (r *run) prepare(ctx context.Context) (err error) {
 	return r.reset(ctx)
 }
 
-// chooseTarget gives a fault that fires at a fetch its record, and the service a registry on a node
-// that stays up. For node-down it prefers a partition on the group's coordinator.
+// chooseTarget gives a fault that fires at a fetch its record, and the service the registry of a
+// node that stays up. For node-down it prefers a partition on the group's coordinator.
 func (r *run) chooseTarget(ctx context.Context) error {
 	r.service.registry = r.cluster.registry[0]
 	if r.fault.kind.firesAt() != fetching {

@@ -30,12 +30,11 @@ func (s *suite) test(ctx context.Context) error {
 		return errUnsupported
 	}
 	defer endDescendants()
-	faults, _ := parseFaults(s.options.faults) // options.check has read them
-	if err := s.findBaseline(ctx, faults); err != nil {
+	if err := s.findBaseline(ctx); err != nil {
 		return err
 	}
 	s.screen.baseline(&s.report)
-	for _, f := range faults {
+	for _, f := range s.options.faults {
 		began := time.Now()
 		v, err := s.try(ctx, f)
 		if err != nil {
@@ -62,7 +61,7 @@ func (s *suite) run(ctx context.Context, title string, f fault, isTimed bool) (*
 }
 
 // findBaseline runs the service twice without faults.
-func (s *suite) findBaseline(ctx context.Context, faults []fault) error {
+func (s *suite) findBaseline(ctx context.Context) error {
 	s.commitsEarly = true
 	for number := 1; number <= 2; number++ {
 		r, o, err := s.run(ctx, fmt.Sprintf("without faults, run %d of 2", number), fault{}, false)
@@ -74,11 +73,6 @@ func (s *suite) findBaseline(ctx context.Context, faults []fault) error {
 		case len(o.results) == 0:
 			return r.explained("the service has committed all input, but there are no results: " +
 				"check that --results or --output names the place where it writes")
-		}
-		for _, f := range faults {
-			if err := s.input.check(f); err != nil {
-				return err
-			}
 		}
 		expected := o.results
 		if number == 2 {

@@ -22,8 +22,10 @@ func newTrigger(f fault) trigger {
 	switch {
 	case len(f.at) > 0:
 		return trigger{positions: slices.Clone(f.at)}
-	case f.kind.firesAt() == committing:
-		// One kill can fall between two records, where even a faulty service loses nothing.
+	case f.kind == killAfterCommit:
+		// A kill can come too late for the handler, where even a faulty service loses nothing.
+		return trigger{shares: []float64{0, 0.2, 0.4, 0.6}}
+	case f.kind == killBeforeCommit:
 		return trigger{shares: []float64{0, 0.2, 0.4}}
 	}
 	return trigger{shares: []float64{0.25}}

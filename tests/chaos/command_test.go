@@ -306,6 +306,19 @@ func TestDeadLettersAreNoLoss(t *testing.T) {
 	}
 }
 
+// TestNodeComesBack has a service whose output has only one replica.
+func TestNodeComesBack(t *testing.T) {
+	t.Parallel()
+	c := command(t, withPayments(t, 200))
+	c.Args = slices.Concat(c.Args, []string{"--json", "--fault", "node-down", "--settle", "2s", "--at-least-once",
+		"--reset", c.Path + ` topic create receipts --partitions 6 --replicas 1 -b "$KAFKA_BOOTSTRAP_SERVERS"`,
+		"--results", c.Path + ` consume receipts --from start --until-end -b "$KAFKA_BOOTSTRAP_SERVERS"`, "--",
+		servers.ConfluentPython(t), testdata(t, "receipts.py"), "fixed"})
+	if r := reportOf(t, c); r.verdicts() != "node-down: ok" {
+		t.Error(r)
+	}
+}
+
 // TestSchemas checks that the input is encoded with the schema that the service's registry has.
 func TestSchemas(t *testing.T) {
 	t.Parallel()
