@@ -162,7 +162,14 @@ func TestEnding(t *testing.T) {
 			s.isExpected = true
 			s.isReady = second > 9
 		}},
-		"no progress is stuck": {want: stuck, at: 65, change: func(_ int, s *sample) { s.isCommitted = false }},
+		"a slow restart is no loss": {want: finished, at: 40, change: func(second int, s *sample) {
+			s.isReady = second > 30
+		}},
+		"a retry topic is no loss": {want: finished, at: 40, change: func(second int, s *sample) {
+			s.hasBacklog = second <= 30
+		}},
+		"a lasting backlog ends": {want: finished, at: 65, change: func(_ int, s *sample) { s.hasBacklog = true }},
+		"no progress is stuck":   {want: stuck, at: 65, change: func(_ int, s *sample) { s.isCommitted = false }},
 		"a failed last commit is not stuck": {want: finished, at: 65, change: func(_ int, s *sample) {
 			s.isCommitted = false
 			s.isExpected = true

@@ -20,6 +20,8 @@ type sample struct {
 	isHeld bool
 	// isReady is set if all instances are in the group, and it is stable.
 	isReady bool
+	// hasBacklog is set if the service has records to process that it has written itself.
+	hasBacklog bool
 	// transactionTimeout is 0 unless a transaction is open.
 	transactionTimeout time.Duration
 	// hasResults is set if they were read; the fields below are only valid then.
@@ -30,7 +32,8 @@ type sample struct {
 	achieved int
 	// isExpected is set if they equal the results of the runs without faults.
 	isExpected bool
-	isEmpty    bool
+	// isEmpty is set if there are none.
+	isEmpty bool
 }
 
 // state is a decision about a run.
@@ -50,7 +53,9 @@ const (
 //
 // Unexpected results are final only after they and the commits have been still for the settle time,
 // or for twice the longest pause that the service takes without faults. A service that flushes
-// every eight seconds would otherwise lose its last flush to the test itself.
+// every eight seconds would otherwise lose its last flush to the test itself. That time
+// starts only when every instance is back, and has worked off the topics that the service writes to
+// itself: the input can be committed while a later stage has not even begun.
 type ending struct {
 	settle, timeout time.Duration
 	// usual is the pace of earlier runs without faults, and seen that of this run.
@@ -62,9 +67,9 @@ type ending struct {
 	// committed, changed and progressed are when the offsets, the results and either have last moved.
 	// released is the last moment with a fault, an open transaction or held input.
 	committed, changed, progressed, released time.Duration
-	// rejoined is the last moment at which the group was not ready.
-	rejoined time.Duration
-	achieved int
+	// rejoined is the last moment at which the group was not ready, and drained that with a backlog.
+	rejoined, drained time.Duration
+	achieved          int
 	// transactionTimeout is the longest that an open transaction has had. It can block all others.
 	transactionTimeout time.Duration
 }
@@ -84,14 +89,14 @@ func (e *ending) observe(s sample) state {
 	if s.isHeld || !s.hasResults {
 		return working
 	}
-	still := s.at - max(e.changed, e.committed, e.released)
+	still := s.at - max(e.changed, e.committed, e.released, e.rejoined)
 	long := max(e.settle, 2*max(e.usual.flushGap, e.seen.flushGap))
 	patience := max(e.timeout, long, 3*e.usual.commitGap) + e.transactionTimeout
 	isOpen := s.transactionTimeout > 0
 	switch idle := s.at - e.progressed; {
-	case s.isCommitted && !isOpen && s.isExpected && min(still, s.at-e.rejoined) >= briefQuiet+e.usual.lag*5/4:
+	case s.isCommitted && !isOpen && s.isExpected && still >= briefQuiet+e.usual.lag*5/4:
 		return finished
-	case s.isCommitted && !isOpen && still >= long && (!s.isEmpty || idle >= patience/2):
+	case s.isCommitted && !isOpen && min(still, s.at-e.drained) >= long && (!s.isEmpty || idle >= patience/2):
 		return finished
 	case idle < patience && s.at-e.committed < 10*patience:
 		return working
@@ -99,7 +104,7 @@ func (e *ending) observe(s sample) state {
 		// A client need not repeat a last commit that a fault has failed.
 		return finished
 	case s.isCommitted && s.at-e.changed >= long:
-		return finished // some producer always has a transaction open
+		return finished // a transaction, a backlog or an instance takes forever
 	case s.isCommitted:
 		return restless
 	}
@@ -132,5 +137,8 @@ func (e *ending) track(s sample) {
 	e.transactionTimeout = max(e.transactionTimeout, s.transactionTimeout)
 	if !s.isReady {
 		e.rejoined = s.at
+	}
+	if s.hasBacklog {
+		e.drained = s.at
 	}
 }

@@ -73,7 +73,10 @@ func (r *run) sample(ctx context.Context, look *sampler) sample {
 		look.committed = committed
 	}
 	var timeout time.Duration
-	r.watch.locked(func() { timeout = r.watch.traffic.transactionTimeout })
+	r.watch.locked(func() {
+		timeout = r.watch.traffic.transactionTimeout
+		s.hasBacklog = r.watch.traffic.hasBacklog()
+	})
 	if timeout > 0 {
 		if open, err := r.cluster.openTransactions(ctx); len(open) > 0 || err != nil {
 			s.transactionTimeout = timeout

@@ -42,6 +42,8 @@ type instance struct {
 	lastExit string
 	// output has the last lines of its processes.
 	output []string
+	// isSilenced is set at the end of the run. Complaints about the vanishing cluster would follow.
+	isSilenced bool
 }
 
 const outputLines = 8
@@ -52,6 +54,12 @@ func (i *instance) current() *process {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.process
+}
+
+func (i *instance) silence() {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.isSilenced = true
 }
 
 // environment returns the variables of a program that uses the test's cluster. They replace every
@@ -101,7 +109,9 @@ func (i *instance) readOutput(output *os.File, r *recorder, drained chan<- struc
 		if line := history.Clip(string(part), history.TextMax); !isRest && line != "" {
 			r.add(history.Line{At: r.now(), Kind: history.LogLine, Row: i.name(), Text: line})
 			i.mu.Lock()
-			i.output = append(i.output[max(0, len(i.output)-outputLines+1):], line)
+			if !i.isSilenced {
+				i.output = append(i.output[max(0, len(i.output)-outputLines+1):], line)
+			}
 			i.mu.Unlock()
 		}
 		isRest = hasMore

@@ -73,6 +73,9 @@ func (r *run) execute(parent context.Context) (o outcome, err error) {
 		if ctx.Err() != nil {
 			err = context.Cause(ctx)
 		}
+		for _, i := range r.service.instances {
+			i.silence()
+		}
 		fail(nil)
 		r.service.supervisors.Wait()
 		for _, i := range r.service.instances {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -49,6 +50,9 @@ type traffic struct {
 	accepted offsets
 	// written has the ends of the partitions to which the service has written.
 	written offsets
+	// subscribed has the topics that it fetches, and consumed the commits of all its groups.
+	subscribed map[string]bool
+	consumed   offsets
 	// produced counts the records that the service has sent to each topic.
 	produced map[string]int64
 	// owners has the process that has last claimed each transactional ID.
@@ -69,7 +73,8 @@ type traffic struct {
 
 func newTraffic(group string, in *input) *traffic {
 	return &traffic{group: group, input: in, names: map[[16]byte]string{}, accepted: offsets{}, written: offsets{},
-		produced: map[string]int64{}, owners: map[string]*client{}, groups: map[string]bool{}}
+		produced: map[string]int64{}, owners: map[string]*client{}, groups: map[string]bool{},
+		subscribed: map[string]bool{}, consumed: offsets{}}
 }
 
 func (t *traffic) partition(topic string, id [16]byte, number int32) partition {
@@ -97,7 +102,9 @@ func (t *traffic) request(c *client, request kmsg.Request) (action, []extent) {
 		}
 	case *kmsg.FetchRequest:
 		for _, topic := range q.Topics {
-			c.hasFetched = c.hasFetched || slices.Contains(t.input.topics, cmp.Or(topic.Topic, t.names[topic.TopicID]))
+			name := cmp.Or(topic.Topic, t.names[topic.TopicID])
+			t.subscribed[name] = true
+			c.hasFetched = c.hasFetched || slices.Contains(t.input.topics, name)
 		}
 	case *kmsg.ProduceRequest:
 		return producing, t.writes(q)
@@ -116,6 +123,7 @@ func (t *traffic) request(c *client, request kmsg.Request) (action, []extent) {
 				commit[t.partition(topic.Topic, topic.TopicID, p.Partition)] = p.Offset
 			}
 		}
+		maps.Copy(t.consumed, commit)
 		if q.Group == t.group {
 			return committing, t.advances(commit)
 		}
@@ -137,17 +145,29 @@ func (t *traffic) writes(q *kmsg.ProduceRequest) (extents []extent) {
 }
 
 func (t *traffic) stage(c *client, q *kmsg.TxnOffsetCommitRequest) {
-	if q.Group != t.group {
-		return
-	}
 	if c.staged[q.TransactionalID] == nil {
 		c.staged[q.TransactionalID] = offsets{}
 	}
 	for _, topic := range q.Topics {
 		for _, p := range topic.Partitions {
-			c.staged[q.TransactionalID][t.partition(topic.Topic, topic.TopicID, p.Partition)] = p.Offset
+			at := t.partition(topic.Topic, topic.TopicID, p.Partition)
+			t.consumed[at] = p.Offset
+			if q.Group == t.group {
+				c.staged[q.TransactionalID][at] = p.Offset
+			}
 		}
 	}
+}
+
+// hasBacklog reports whether the service has yet to commit records that it has sent to itself, as
+// through a retry or repartition topic. Kafka Streams reads its changelogs without commits.
+func (t *traffic) hasBacklog() bool {
+	for p, end := range t.written {
+		if t.subscribed[p.topic] && t.consumed[p] < end && !strings.HasSuffix(p.topic, "-changelog") {
+			return true
+		}
+	}
+	return false
 }
 
 // advances returns the input that a commit covers for the first time.

@@ -306,6 +306,16 @@ func TestDeadLettersAreNoLoss(t *testing.T) {
 	}
 }
 
+// TestRetryTopicsAreAwaited is C6. The service repeats a rejected write long after the settle time.
+func TestRetryTopicsAreAwaited(t *testing.T) {
+	t.Parallel()
+	r := chaos(t, withPayments(t, 60), append([]string{"--settle", "2s", "--fault", "rejected-write", "--reset",
+		command(t, "").Path + ` topic create failed -b "$KAFKA_BOOTSTRAP_SERVERS"`}, receipts(t, "retry-topic")...)...)
+	if r.verdicts() != "rejected-write: ok" || r.Faults[0].Reason != "" {
+		t.Error(r)
+	}
+}
+
 // TestNodeComesBack has a service whose output has only one replica.
 func TestNodeComesBack(t *testing.T) {
 	t.Parallel()
