@@ -23,9 +23,11 @@ import (
 
 const nodeCount = 3
 
-// brokerSettings shorten the waits that show nothing about a service.
+// brokerSettings save memory, and shorten the waits that show nothing about a service.
 var brokerSettings = map[string]string{
 	"http.listener": "", "log.level": "error",
+	// The journal is in memory too.
+	"journal.file.bytes": "1048576", "journal.files": "4",
 	// The input keeps its timestamps, which may be old.
 	"log.retention.ms":                                            "-1",
 	"log.message.timestamp.after.max.ms":                          "9223372036854775807",
