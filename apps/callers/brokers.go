@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/troupe-broker/troupe/internal/client/clientconfig"
 	"github.com/troupe-broker/troupe/internal/format/jaas"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
@@ -96,9 +97,9 @@ func (b *Brokers) Mechanisms(ctx context.Context) ([]string, error) {
 	return offered, err
 }
 
-// currentMechanisms asks again, since brokers may have restarted with other mechanisms. If none
+// CurrentMechanisms asks again, since brokers may have restarted with other mechanisms. If none
 // answers, the login reports that.
-func (b *Brokers) currentMechanisms(ctx context.Context) ([]string, error) {
+func (b *Brokers) CurrentMechanisms(ctx context.Context) ([]string, error) {
 	if offered, _ := b.askMechanisms(ctx); len(offered) > 0 {
 		b.mechanisms.Store(&offered)
 	}
@@ -143,7 +144,7 @@ func (b *Brokers) CheckPassword(ctx context.Context, user, password string) (*Lo
 	if user == "" || password == "" {
 		return nil, ErrWrongPassword
 	}
-	offered, err := b.currentMechanisms(ctx)
+	offered, err := b.CurrentMechanisms(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -159,7 +160,7 @@ func (b *Brokers) CheckPassword(ctx context.Context, user, password string) (*Lo
 
 // CheckToken returns ErrWrongToken, or another error if it cannot tell.
 func (b *Brokers) CheckToken(ctx context.Context, token string) (*Login, error) {
-	offered, err := b.currentMechanisms(ctx)
+	offered, err := b.CurrentMechanisms(ctx)
 	if err != nil || token == "" || !slices.Contains(offered, "OAUTHBEARER") {
 		return nil, cmp.Or(err, ErrWrongToken)
 	}
@@ -169,6 +170,13 @@ func (b *Brokers) CheckToken(ctx context.Context, token string) (*Login, error) 
 	return b.logIn(ctx, ErrWrongToken, map[string]string{
 		"sasl.mechanism": "OAUTHBEARER", "sasl.jaas.config": module.Text(),
 		"sasl.login.callback.handler.class": "io.strimzi.kafka.oauth.client.JaasClientOauthLoginCallbackHandler"})
+}
+
+// WithTokens returns a login at brokers and registry that calls token whenever it needs one. It is
+// not checked.
+func (b *Brokers) WithTokens(token func(context.Context) (string, error)) *Login {
+	configured := append(slices.Clip(b.Operator.configured), kgo.SASL(clientconfig.Bearer(token)))
+	return &Login{config: b.Operator.config, configured: configured, token: token}
 }
 
 // logIn tries the operator's settings with a caller's credentials. It returns wrong for a refusal.

@@ -30,6 +30,8 @@ type Login struct {
 	config Config
 	// configured has the options that the properties stand for.
 	configured []kgo.Opt
+	// token is nil unless the login has tokens that change.
+	token func(context.Context) (string, error)
 	// checked is when the login was last tried, in nanoseconds since 1970.
 	checked atomic.Int64
 	revoked atomic.Bool
@@ -49,7 +51,8 @@ func (l *Login) Options() []kgo.Opt { return ssl.KafkaOptions(l.configured, l.co
 // OpenRegistry returns a client of the schema registry. cacheBytes is as in rest.Config.
 func (l *Login) OpenRegistry(cacheBytes int) (*rest.Client, error) {
 	c := &l.config
-	return rest.Open(rest.Config{URL: c.Registry, Kafka: c.Address, Properties: c.Properties, CacheBytes: cacheBytes})
+	return rest.Open(rest.Config{URL: c.Registry, Kafka: c.Address, Properties: c.Properties, Token: l.token,
+		CacheBytes: cacheBytes})
 }
 
 // askSeeds calls ask for one seed broker after the other, until one answers or refuses the login.

@@ -41,8 +41,8 @@ func (c *Console) deny(w http.ResponseWriter, r *http.Request, principal, reason
 		Blocks: []web.Block{web.Notice{Tone: web.Warning, Text: reason, Links: []web.Link{back}}}})
 }
 
-// auditChange records who has confirmed a change, since brokers see only the service user. A change
-// that has failed may have been applied in part.
+// auditChange records who has confirmed a change, since brokers may see only the service user. A
+// change that has failed may have been applied in part.
 func (c *Console) auditChange(r *http.Request, login *Login, change *web.Change, err error) {
 	rule := "the ACLs of the user"
 	if login.person != nil {

@@ -26,6 +26,12 @@ type Cluster interface {
 	CheckPassword(r *http.Request, user, password string) (*Login, error)
 }
 
+// TokenCluster is a Cluster whose brokers and registry can take a person's access token.
+type TokenCluster interface {
+	// OpenWithToken returns clients that have no other login. It does not wait.
+	OpenWithToken(token func(context.Context) (string, error)) (*Clients, error)
+}
+
 // ErrWrongPassword does not reveal whether the user exists.
 var ErrWrongPassword = callers.ErrWrongPassword
 
@@ -55,7 +61,9 @@ type Login struct {
 	// Open returns the user's clients for a browser's address. It does not wait.
 	Open func(remote netip.AddrPort) (*Clients, error)
 
-	// person is set after single sign-on, and service is then the principal of the clients.
+	// grant and person are set after single sign-on, and service is then the principal of the
+	// clients. A cluster's session lasts for as long as the grant has this person.
+	grant   *sso.Grant
 	person  *sso.Person
 	service string
 }

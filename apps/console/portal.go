@@ -40,7 +40,7 @@ func NewPortal(ctx context.Context, o Options, members []Member, provider *sso.P
 		o.Member = m
 		o.Instance = m.Name
 		if p.signOn != nil {
-			o.Cluster = sharedCluster{m.Cluster, p.signOn}
+			o.Cluster = sharedCluster{m.Cluster, p.signOn, m.LogsInAsPerson()}
 			p.signOn.roles = append(p.signOn.roles, m.Roles)
 		}
 		c := New(ctx, o)

@@ -44,11 +44,17 @@ var leastRoles = sync.OnceValue(func() map[string]config.Role {
 type permit struct {
 	role       config.Role
 	isReadOnly bool
+	// isPersonal is set if people have their own ACLs. Connect's workers know none.
+	isPersonal bool
 }
 
 // refusal returns the reason why a route is refused, or an empty string if it is allowed.
 func (p permit) refusal(path string) string {
-	switch least, isListed := leastRoles()[path]; {
+	least, isListed := leastRoles()[path]
+	if p.isPersonal && strings.HasPrefix(path, "/connector") {
+		least = config.Administrator
+	}
+	switch {
 	case !isListed:
 		return "No role may use this page."
 	case p.isReadOnly && Routes()[path] == Action:
@@ -73,13 +79,16 @@ func (c *Console) roleOf(login *Login) config.Role {
 	return c.Roles.Of(login.person)
 }
 
-func (c *Console) permitOf(login *Login) permit { return permit{c.roleOf(login), c.ReadOnly} }
+func (c *Console) permitOf(login *Login) permit {
+	return permit{c.roleOf(login), c.ReadOnly, c.LogsInAsPerson()}
+}
 
 // restrict returns a user with the policy of this cluster.
 func (c *Console) restrict(user web.User, login *Login) *web.User {
 	p := c.permitOf(login)
 	user.IsRestricted = p.role < config.Administrator
 	user.Masks = c.MasksFor(p.role)
+	user.HasOwnToken = p.isPersonal
 	user.ConnectTopics = c.ConnectTopics
 	if user.IsRestricted || p.isReadOnly {
 		user.Permit = p

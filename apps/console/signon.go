@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -78,8 +79,11 @@ func (s *signOn) authenticate(w http.ResponseWriter, r *http.Request, asked stri
 		s.logOut(w, r, found)
 	case found == nil:
 		s.offerLogin(w, r, http.StatusUnauthorized, asked, nil)
+	case found.login.grant.Confirm() != nil:
+		s.sessions.end(found)
+		s.offerLogin(w, r, http.StatusUnauthorized, asked, nil)
 	default:
-		return found.login.person
+		return found.login.grant.Person()
 	}
 	return nil
 }
@@ -143,21 +147,24 @@ func (s *signOn) finishLogin(w http.ResponseWriter, r *http.Request) {
 		ticket = sent.Value
 		deleteCookie(w, cookie)
 	}
-	person, next, err := s.provider.Finish(r.Context(), ticket, r.URL.Query())
+	grant, next, err := s.provider.Finish(r.Context(), ticket, r.URL.Query())
 	if err != nil {
 		s.Audit.LoginFailed(AuditClient(r, ""), "", err.Error())
 		s.offerLogin(w, r, http.StatusUnauthorized, next, err)
 		return
 	}
 	s.sessions.end(s.findSession(r))
+	person := grant.Person()
 	if !slices.ContainsFunc(s.roles, func(roles *config.Roles) bool { return roles.Of(person) != config.NoRole }) {
 		s.refusePerson(w, r, person)
 		return
 	}
 	cookie = s.sessionCookie()
 	cookie.Value = rand.Text()
-	s.sessions.add(cookieKey(cookie.Value, false),
-		&Login{Principal: principalOf(person), Key: rand.Text(), Lifetime: s.provider.SessionLifetime(), IsValid: func() bool { return true }, person: person})
+	who := AuditClient(r, "")
+	grant.OnEnd = func(err error) { s.Audit.LoginFailed(who, person.Name, "the session ends: "+err.Error()) }
+	s.sessions.add(cookieKey(cookie.Value, false), &Login{Principal: principalOf(person), Key: rand.Text(),
+		Lifetime: s.provider.SessionLifetime(), IsValid: grant.IsValid, grant: grant})
 	s.Audit.LoggedIn(AuditClient(r, principalOf(person)))
 	http.SetCookie(w, cookie)
 	web.Redirect(w, "."+next)
@@ -181,7 +188,7 @@ func (s *signOn) logOut(w http.ResponseWriter, r *http.Request, ended *session) 
 	deleteCookie(w, s.sessionCookie())
 	address := ""
 	if ended != nil {
-		address = s.provider.LogoutURL(ended.login.person)
+		address = s.provider.LogoutURL(ended.login.grant.Person())
 	}
 	if address == "" {
 		web.Redirect(w, "./")
@@ -192,10 +199,12 @@ func (s *signOn) logOut(w http.ResponseWriter, r *http.Request, ended *session) 
 		Blocks: []web.Block{web.Custom{Template: "button", Data: web.Link{Text: "Continue to the identity provider", URL: address}}}})
 }
 
-// sharedCluster lends a cluster's service user to the people who have logged in by single sign-on.
+// sharedCluster opens a cluster to the people who have logged in by single sign-on.
 type sharedCluster struct {
 	service Cluster
 	signOn  *signOn
+	// isPersonal is set if each has their own rights. Otherwise all get the service user's.
+	isPersonal bool
 }
 
 // Entry implements Cluster.
@@ -210,14 +219,24 @@ func (c sharedCluster) Identify(r *http.Request) (*Login, error) {
 	if found == nil {
 		return nil, errSessionEnded
 	}
+	login, grant := *found.login, found.login.grant
+	login.person = grant.Person()
+	login.IsValid = func() bool {
+		return c.signOn.sessions.find(found.key, false) != nil && grant.Person() == login.person
+	}
+	if c.isPersonal {
+		login.service = "User:" + login.person.Subject // unless the brokers read another claim
+		login.Open = func(netip.AddrPort) (*Clients, error) {
+			return c.service.(TokenCluster).OpenWithToken(grant.Token)
+		}
+		return &login, nil
+	}
 	service, _ := c.service.Identify(r) // it needs nothing of the request
 	if service == nil {
 		return nil, errors.New("the brokers require SASL, but the console has no service user for them: configure user and password-file")
 	}
-	login := *found.login
 	login.service = service.Principal
 	login.Open = service.Open
-	login.IsValid = func() bool { return c.signOn.sessions.find(found.key, false) != nil }
 	return &login, nil
 }
 

@@ -66,7 +66,7 @@ There are three ways to log in:
   Kafka users      If the brokers use SASL, leave out --user. People log in with their own credentials, and their ACLs apply.
                    To serve other machines or a proxy, add --https-cert or --hosts.
   Single sign-on   With an oidc section in --config, people log in through OpenID Connect and get a role from their groups.
-                   The console reaches the brokers as one service user. See docs/operate/console-sso.md.
+                   The brokers see one service user, or each person. See docs/operate/console-sso.md.
   Your own login   With --user, a token or a client certificate but no single sign-on, the console serves this machine only.`,
 		Example: `  troupe console -b kafka-1:9092
   troupe console -b client.properties

@@ -64,6 +64,9 @@ func (f consoleFlags) forCluster(c *cobra.Command, entry config.Cluster) *consol
 func (f *consoleFlags) members(c *cobra.Command, log *audit.Log) (all []console.Member, lendsLogin bool, err error) {
 	add := func(flags *consoleFlags, entry config.Cluster) error {
 		cluster, err := flags.standalone(log)
+		if err == nil && f.file.PolicyOf(entry).LogsInAsPerson() {
+			err = asUsage(cluster.LogInAsPerson())
+		}
 		if err != nil {
 			return err
 		}

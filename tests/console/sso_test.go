@@ -27,14 +27,15 @@ import (
 )
 
 // startProvider runs npm's oidc-provider for a console, and returns its issuer.
-func startProvider(t *testing.T, consoleURL string) string {
+func startProvider(t *testing.T, consoleURL string, args ...string) string {
 	t.Helper()
 	cache, err := os.UserCacheDir()
 	must(t, err)
 	tools := filepath.Join(cache, "troupe-suites", "web")
 	_, err = os.Stat(filepath.Join(tools, "node_modules", "oidc-provider"))
 	broker.Need(t, err != nil, "install oidc-provider with .ci/web-tools")
-	c := exec.CommandContext(t.Context(), "node", "testdata/provider.js", tools, consoleURL)
+	c := exec.CommandContext(t.Context(), "node",
+		append([]string{"testdata/provider.js", tools, consoleURL}, args...)...)
 	c.Stderr = t.Output()
 	out, err := c.StdoutPipe()
 	must(t, err)
@@ -55,17 +56,29 @@ func configFile(t *testing.T, content string) string {
 // sharedConsole is a console with single sign-on below /kafka. Its host is another site than the
 // provider's, so browsers apply SameSite as they do in production.
 type sharedConsole struct {
-	url, issuer string
-	log         func() string
+	url, issuer, listen string
+	log                 func() string
 }
 
 // startShared runs one. more continues the file, which ends within the section oidc.
 func startShared(t *testing.T, more string, args ...string) sharedConsole {
 	t.Helper()
+	return newShared(t).start(t, more, args...)
+}
+
+// newShared starts only the provider.
+func newShared(t *testing.T, providerArgs ...string) sharedConsole {
+	t.Helper()
 	ports, err := freeport.Find(1)
 	must(t, err)
 	s := sharedConsole{url: "http://" + strings.Replace(ports[0], "127.0.0.1", "localhost", 1) + "/kafka"}
-	s.issuer = startProvider(t, s.url)
+	s.listen = ports[0]
+	s.issuer = startProvider(t, s.url, providerArgs...)
+	return s
+}
+
+func (s sharedConsole) start(t *testing.T, more string, args ...string) sharedConsole {
+	t.Helper()
 	file := configFile(t, fmt.Sprintf(`url: %s
 roles: {viewer: {groups: [viewers]}, editor: {groups: [editors]}, administrator: {groups: [administrators]}}
 oidc:
@@ -73,7 +86,7 @@ oidc:
   client-id: troupe
   client-secret-file: %s
 %s`, s.url, s.issuer, passwordFile(t, "console"), more))
-	_, s.log = startAloneWithLog(t, append(args, "--listen", ports[0], "--config", file)...)
+	_, s.log = startAloneWithLog(t, append(args, "--listen", s.listen, "--config", file)...)
 	return s
 }
 

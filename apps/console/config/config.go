@@ -63,6 +63,10 @@ func Parse(content []byte) (f File, err error) {
 	var root yaml.Node
 	_ = yaml.Unmarshal(content, &root) // it was parsed above
 	f.URL = strings.TrimRight(f.URL, "/")
+	if f.OIDC != nil {
+		isPersonal := func(c Cluster) bool { return f.PolicyOf(c).LogsInAsPerson() }
+		f.OIDC.KeepsTokens = slices.ContainsFunc(f.Clusters, isPersonal) || (len(f.Clusters) == 0 && f.LogsInAsPerson())
+	}
 	return f, cmp.Or(checkSections(&root), f.check())
 }
 
@@ -85,12 +89,14 @@ func reword(err error) error {
 	return errors.New(message)
 }
 
+var protections = []string{"oidc", "roles", "masks", "read-only", "kafka-login", "refresh-interval"}
+
 // checkSections refuses a protection without a value, which a template easily leaves behind and
 // which would read as switched off.
 func checkSections(n *yaml.Node) error {
 	for i, child := range n.Content {
 		isEmptyKey := n.Kind == yaml.MappingNode && i%2 == 0 && n.Content[i+1].Tag == "!!null"
-		if isEmptyKey && slices.Contains([]string{"oidc", "roles", "masks", "read-only"}, child.Value) {
+		if isEmptyKey && slices.Contains(protections, child.Value) {
 			return fmt.Errorf("line %d: %s has no value", child.Line, child.Value)
 		}
 		if err := checkSections(child); err != nil {
@@ -100,11 +106,11 @@ func checkSections(n *yaml.Node) error {
 	return nil
 }
 
-// PolicyOf returns the policy in effect for a cluster. Its roles replace the file's, and its masks
-// and read-only mode add to them, as do its topics of Connect.
+// PolicyOf returns the policy in effect for a cluster. Its roles and its login replace the file's.
+// Its masks and read-only mode add to them, as do its topics of Connect.
 func (f *File) PolicyOf(c Cluster) Policy {
 	p := Policy{ReadOnly: f.ReadOnly || c.ReadOnly, Roles: cmp.Or(c.Roles, f.Roles),
-		Masks: slices.Concat(f.Masks, c.Masks)}
+		Masks: slices.Concat(f.Masks, c.Masks), KafkaLogin: cmp.Or(c.KafkaLogin, f.KafkaLogin)}
 	if f.ConnectTopics != nil || c.ConnectTopics != nil {
 		p.ConnectTopics = append([]string{}, slices.Concat(f.ConnectTopics, c.ConnectTopics)...)
 	}
@@ -137,6 +143,10 @@ func (f *File) check() error {
 
 func (f *File) checkPolicy(p Policy) error {
 	switch {
+	case p.KafkaLogin != "" && p.KafkaLogin != "service" && !p.LogsInAsPerson():
+		return fmt.Errorf("kafka-login: %.40q is no login: write person or service", p.KafkaLogin)
+	case f.OIDC == nil && p.KafkaLogin != "":
+		return errors.New("kafka-login needs oidc: without single sign-on, people log in as Kafka users")
 	case f.OIDC != nil && p.Roles == nil:
 		return errors.New("oidc needs roles, or nobody could log in")
 	case f.OIDC == nil && (p.Roles != nil || slices.ContainsFunc(p.Masks, func(m Mask) bool { return m.UnmaskedFrom != NoRole })):

@@ -101,8 +101,11 @@ func (r *Roles) check(provider *sso.Config) error {
 	return nil
 }
 
-// Warnings names the rules that earlier releases have accepted, but that match nobody.
+// Warnings names what earlier releases have accepted, but is unsafe or matches nobody.
 func (f *File) Warnings() (all []string) {
+	if f.OIDC != nil && f.OIDC.RefreshInterval == 0 && f.OIDC.SessionLifetime == 0 && !f.OIDC.KeepsTokens {
+		all = append(all, "a disabled account keeps its role for up to eight hours: set oidc.refresh-interval: 5m")
+	}
 	for _, c := range append([]Cluster{{Policy: f.Policy}}, f.Clusters...) {
 		for role, m := range cmp.Or(c.Roles, &Roles{}).members {
 			for _, name := range m.Wildcards() {
@@ -124,12 +127,17 @@ type Mask struct {
 // Policy limits what people do and see in a cluster. The zero value leaves that to the ACLs.
 type Policy struct {
 	ReadOnly bool `yaml:"read-only"`
+	// KafkaLogin is "person", "service" or empty, which stands for the latter.
+	KafkaLogin string `yaml:"kafka-login"`
 	// Roles is nil without single sign-on.
 	Roles *Roles `yaml:"roles"`
 	Masks []Mask `yaml:"masks"`
 	// ConnectTopics are topics of Connect's workers. Unless it is nil, no name is taken for one.
 	ConnectTopics []string `yaml:"connect-topics"`
 }
+
+// LogsInAsPerson reports whether the cluster gets each person's own access token.
+func (p Policy) LogsInAsPerson() bool { return p.KafkaLogin == "person" }
 
 // MasksFor returns the rules that apply to a role.
 func (p Policy) MasksFor(role Role) (rules mask.Rules) {

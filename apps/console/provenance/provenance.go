@@ -6,7 +6,8 @@
 // committed offsets. If a lookup fails for any reason but a missing ACL, or one request needs more
 // than 1,000, all of the person's masking rules apply. They also apply to the dead letters that
 // Troupe has written for a topic that is now deleted, unless a rule names that topic: it may have
-// been a copy.
+// been a copy. With a person's own token, a missing ACL counts as a failure too: else fewer rights
+// would show more.
 //
 // Connect's topics are the three compacted topics of a group (GROUP-configs, GROUP-offsets and
 // GROUP-status), and topics of any name with records in the formats of Java's or Troupe's workers.
@@ -128,7 +129,7 @@ func (f *Finder) WithOrigins(topics ...string) (all []string, isComplete bool) {
 		if topic := open[0]; !slices.Contains(all, topic) {
 			all = append(all, topic)
 			inputs, areKnown := f.applicationInputs(topic)
-			isComplete = isComplete && areKnown
+			isComplete = isComplete && areKnown && !(f.user.HasOwnToken && f.describe(topic).isDenied)
 			open = slices.Concat(open, inputs, origin.InSettings(f.describe(topic).settings),
 				topicuse.OriginsInName(topic))
 		}
@@ -152,5 +153,5 @@ func (f *Finder) applicationInputs(topic string) (inputs []string, areKnown bool
 		}
 		inputs = append(inputs, found...)
 	}
-	return inputs, true
+	return inputs, len(inputs) > 0 || !f.user.HasOwnToken // the application's group may be hidden
 }

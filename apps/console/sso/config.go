@@ -32,8 +32,11 @@ type Config struct {
 	UserClaim        string        `yaml:"user-claim"`
 	CA               string        `yaml:"ca"`
 	SessionLifetime  time.Duration `yaml:"session-lifetime"`
+	RefreshInterval  time.Duration `yaml:"refresh-interval"`
 	AllowHTTP        bool          `yaml:"allow-http"`
 	LogoutURL        string        `yaml:"logout-url"`
+	// KeepsTokens is set if the console logs in to a cluster with people's access tokens.
+	KeepsTokens bool `yaml:"-"`
 }
 
 // IsPublic reports whether the provider is known to give an account to anybody.
@@ -52,6 +55,8 @@ func (c *Config) Check(consoleURL string) error {
 		return errors.New("oidc.issuer: remove /.well-known/openid-configuration from its end")
 	case c.SessionLifetime != 0 && (c.SessionLifetime < time.Second || c.SessionLifetime > lifetimeMax):
 		return errors.New("oidc.session-lifetime must be between 1s and 12h")
+	case c.RefreshInterval != 0 && (c.RefreshInterval < time.Second || c.RefreshInterval > lifetimeMax):
+		return errors.New("oidc.refresh-interval must be between 1s and 12h")
 	}
 	if err := c.checkURL("oidc.logout-url", c.LogoutURL); c.LogoutURL != "" && err != nil {
 		return err

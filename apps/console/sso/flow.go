@@ -47,13 +47,16 @@ func (p *Provider) Begin(ctx context.Context, next string, now time.Time) (Attem
 	}
 	ticket := url.Values{"id": {rand.Text()}, "began": {strconv.FormatInt(now.Unix(), 10)}, "next": {next}}.Encode()
 	state := p.derive("state", ticket)
-	address := e.oauth.AuthCodeURL(state, oidc.Nonce(p.derive("nonce", ticket)), oauth2.S256ChallengeOption(p.derive("verifier", ticket)))
-	return Attempt{Ticket: ticket, State: state, URL: address}, nil
+	options := []oauth2.AuthCodeOption{oidc.Nonce(p.derive("nonce", ticket)),
+		oauth2.S256ChallengeOption(p.derive("verifier", ticket))}
+	if p.config.refreshes() && p.config.Issuer == googleIssuer { // it has no scope offline_access
+		options = append(options, oauth2.AccessTypeOffline, oauth2.ApprovalForce)
+	}
+	return Attempt{Ticket: ticket, State: state, URL: e.oauth.AuthCodeURL(state, options...)}, nil
 }
 
-// Finish checks the query with which the provider has sent a browser back, and returns who has
-// logged in.
-func (p *Provider) Finish(ctx context.Context, ticket string, response url.Values) (person *Person, next string, err error) {
+// Finish checks the query with which the provider has sent a browser back, and returns the login.
+func (p *Provider) Finish(ctx context.Context, ticket string, response url.Values) (grant *Grant, next string, err error) {
 	attempt, _ := url.ParseQuery(ticket) // a damaged one fits no state
 	began, _ := strconv.ParseInt(attempt.Get("began"), 10, 64)
 	switch {
@@ -64,25 +67,37 @@ func (p *Provider) Finish(ctx context.Context, ticket string, response url.Value
 	case response.Has("error"):
 		err = fmt.Errorf("the identity provider refused the login: %.100s %.300s", response.Get("error"), response.Get("error_description"))
 	default:
-		person, err = p.redeem(oidc.ClientContext(ctx, p.http), ticket, response.Get("code"))
+		grant, err = p.redeem(oidc.ClientContext(ctx, p.http), ticket, response.Get("code"))
 	}
-	return person, attempt.Get("next"), err
+	return grant, attempt.Get("next"), err
 }
 
-func (p *Provider) redeem(ctx context.Context, ticket, code string) (*Person, error) {
+func (p *Provider) redeem(ctx context.Context, ticket, code string) (*Grant, error) {
 	e := p.discovered.Load() // Begin has made the state
 	tokens, err := e.oauth.Exchange(ctx, code, oauth2.VerifierOption(p.derive("verifier", ticket)))
-	if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
-		return nil, p.explainRefusal(refusal, code)
-	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot get a token from the identity provider: %w", err)
+		return nil, p.explainFailure(err, code)
 	}
 	raw, _ := tokens.Extra("id_token").(string)
-	identity, err := p.verify(ctx, raw, p.derive("nonce", ticket))
+	identity, err := p.verify(ctx, raw)
 	if err != nil {
 		return nil, err
 	}
+	if identity["nonce"] != p.derive("nonce", ticket) {
+		return nil, errors.New("wrong nonce: the ID token belongs to another login")
+	}
+	person, err := p.personOf(ctx, identity, tokens)
+	if err != nil {
+		return nil, err
+	}
+	if !p.config.KeepsTokens { // a logout shows it to the browser, and brokers might accept it
+		person.idToken = raw
+	}
+	return p.newGrant(person, identity, tokens)
+}
+
+// personOf returns whom the claims of a verified ID token and the other tokens describe.
+func (p *Provider) personOf(ctx context.Context, identity claims, tokens *oauth2.Token) (*Person, error) {
 	sources, problem := p.gatherClaims(ctx, identity, tokens)
 	person, err := p.config.describe(sources)
 	// Entra ID and Google never have groups in UserInfo.
@@ -90,16 +105,16 @@ func (p *Provider) redeem(ctx context.Context, ticket, code string) (*Person, er
 	if problem != nil && (err != nil || !hasAll) {
 		return nil, problem
 	}
-	if err != nil {
-		return nil, err
-	}
-	person.idToken = raw
-	return person, nil
+	return person, err
 }
 
-// explainRefusal includes the provider's description, which alone reports an expired secret of
+// explainFailure includes the provider's description, which alone reports an expired secret of
 // Entra ID. Some providers repeat the request in it.
-func (p *Provider) explainRefusal(refusal *oauth2.RetrieveError, code string) error {
+func (p *Provider) explainFailure(err error, code string) error {
+	refusal, isRefused := errors.AsType[*oauth2.RetrieveError](err)
+	if !isRefused {
+		return fmt.Errorf("cannot get a token from the identity provider: %w", err)
+	}
 	description := refusal.ErrorDescription
 	for _, secret := range []string{p.secret, url.QueryEscape(p.secret), code} {
 		if secret != "" {
@@ -112,7 +127,7 @@ func (p *Provider) explainRefusal(refusal *oauth2.RetrieveError, code string) er
 
 // verify returns the claims of an ID token. The library checks signature and times. Issuer and
 // audience are compared here, since its errors for them have no type and name no setting.
-func (p *Provider) verify(ctx context.Context, raw, nonce string) (all claims, err error) {
+func (p *Provider) verify(ctx context.Context, raw string) (all claims, err error) {
 	token, err := p.discovered.Load().Verifier(&oidc.Config{SkipClientIDCheck: true, SkipIssuerCheck: true}).Verify(ctx, raw)
 	if err == nil {
 		err = token.Claims(&all)
@@ -129,8 +144,6 @@ func (p *Provider) verify(ctx context.Context, raw, nonce string) (all claims, e
 		return nil, fmt.Errorf("wrong audience: the ID token is for %.200q, but oidc.client-id is %q", token.Audience, client)
 	case all["azp"] != nil && all["azp"] != client:
 		return nil, fmt.Errorf("wrong audience: the ID token was issued to %.200q, but oidc.client-id is %q", all["azp"], client)
-	case token.Nonce != nonce:
-		return nil, errors.New("wrong nonce: the ID token belongs to another login")
 	case token.Subject == "":
 		return nil, errors.New("the ID token is not valid: it has no subject")
 	}

@@ -6,7 +6,7 @@
 //
 // Logout uses the provider's end_session_endpoint. If the ID token would make that URL longer than
 // 2,000 characters, it is left out and the provider may ask for a confirmation. Okta always gets
-// the token, and Cognito gets logout_uri.
+// the token, and Cognito gets logout_uri. With Config.KeepsTokens, no browser gets the ID token.
 package sso
 
 import (
@@ -157,6 +157,9 @@ func (p *Provider) LogoutURL(person *Person) string {
 		return with("logout_uri", p.ConsoleURL.String()+"/")
 	}
 	short := with("post_logout_redirect_uri", p.ConsoleURL.String()+"/")
+	if person.idToken == "" {
+		return short
+	}
 	// The hint spares the person a question. Okta requires it, unlike the standard.
 	isOkta := strings.Contains(u.Path, "/oauth2/") && strings.HasSuffix(u.Path, "/v1/logout")
 	if hinted := with("id_token_hint", person.idToken); len(hinted) <= logoutBytesMax || isOkta {

@@ -96,7 +96,7 @@ func (f fixture) logIn(t *testing.T, more claims) (person *Person, logout string
 	attempt, err := p.Begin(t.Context(), "/", time.Now())
 	if err == nil {
 		query := url.Values{"state": {attempt.State}, "code": must(url.Parse(attempt.URL)).Query()["nonce"]}
-		person, _, err = p.Finish(t.Context(), attempt.Ticket, query)
+		person, err = personIn(p.Finish(t.Context(), attempt.Ticket, query))
 	}
 	if err != nil {
 		return nil, "", err

@@ -35,6 +35,13 @@ func must[T any](value T, err error) T {
 	return value
 }
 
+func personIn(grant *Grant, _ string, err error) (*Person, error) {
+	if err != nil {
+		return nil, err
+	}
+	return grant.Person(), nil
+}
+
 func keyOf(seed string) ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed([]byte(strings.Repeat(seed, ed25519.SeedSize)))
 }
@@ -81,7 +88,7 @@ func (s scenario) logIn(t *testing.T) (*Person, error) {
 	attempt := must(p.Begin(t.Context(), "/", time.Now().Add(-s.age)))
 	query := url.Values{"state": {attempt.State}, "code": must(url.Parse(attempt.URL)).Query()["nonce"]}
 	maps.Copy(query, s.query)
-	person, _, err := p.Finish(t.Context(), attempt.Ticket, query)
+	person, err := personIn(p.Finish(t.Context(), attempt.Ticket, query))
 	return person, err
 }
 

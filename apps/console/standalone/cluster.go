@@ -29,6 +29,9 @@ type Cluster struct {
 	Flags     []string
 	// IsEncrypted is set if browsers use TLS, and HasSignOn if people use single sign-on.
 	IsEncrypted, HasSignOn bool
+
+	// isPersonal is set by LogInAsPerson.
+	isPersonal bool
 }
 
 // HasOwnLogin reports whether the settings have any proof of who the operator is.
@@ -48,7 +51,7 @@ func (c *Cluster) Entry(ctx context.Context) (console.Entry, error) {
 	if len(offered) > 0 && !entry.TakesPasswords {
 		entry.Advice = "These brokers take no passwords. Start the console with a client.properties file that has your own login."
 	}
-	return entry, nil
+	return entry, c.checkTakesTokens(ctx, offered)
 }
 
 // Identify implements console.Cluster. Entry has succeeded before.

@@ -66,8 +66,8 @@ func (l *userLogin) dialNATS(address *url.URL, options []nats.Option) (*nats.Con
 	return nats.Connect(address.String(), options...)
 }
 
-// isShared reports whether this is the service user behind single sign-on. Commands on pages then
-// name neither it nor its files, since people run them with their own credentials.
+// isShared reports whether people use single sign-on. Commands on pages then name neither the
+// service user nor the console's files, since people run them with their own credentials.
 func (l *userLogin) isShared() bool { return l.cluster.HasSignOn }
 
 func (l *userLogin) userFlag() []string {
@@ -81,6 +81,10 @@ func (l *userLogin) userFlag() []string {
 func (l *userLogin) kafkaFlags() []string {
 	seeds := strings.Join(l.cluster.Brokers.Seeds, ",")
 	switch {
+	case l.cluster.isPersonal && l.cluster.Brokers.Encryption != nil:
+		return []string{"-b", seeds, "--tls", "--token-file", "token.txt"}
+	case l.cluster.isPersonal:
+		return []string{"-b", seeds, "--token-file", "token.txt"}
 	case l.isShared() && (l.cluster.HasOwnLogin() || l.cluster.Brokers.Encryption != nil):
 		return []string{"-b", seeds, "--command-config", "client.properties"}
 	case l.isShared():

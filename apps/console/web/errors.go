@@ -59,6 +59,8 @@ var causes = []struct {
 }{
 	{http.StatusForbidden, []error{kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed,
 		kerr.TransactionalIDAuthorizationFailed}, "You do not have permission for this. An administrator can add an ACL."},
+	{http.StatusBadGateway, []error{kerr.SaslAuthenticationFailed}, "The brokers have refused the login. A token " +
+		"must be a JWT with their issuer and audience. Their log has the cause."},
 	{http.StatusNotFound, []error{kerr.UnknownTopicOrPartition, kerr.UnknownTopicID, kerr.GroupIDNotFound, kerr.TransactionalIDNotFound,
 		admin.ErrUnknownGroup, admin.ErrUnknownNode}, "It does not exist, or has been deleted."},
 	{http.StatusServiceUnavailable, []error{context.DeadlineExceeded, io.EOF, io.ErrClosedPipe, nats.ErrConnectionClosed,

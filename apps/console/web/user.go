@@ -18,7 +18,7 @@ import (
 type User struct {
 	// Principal is like "User:alice". State between requests is kept by principal.
 	Principal string
-	// KafkaPrincipal is that of the clients. After single sign-on it is the service user's.
+	// KafkaPrincipal is that of the clients. After single sign-on it can be the service user's.
 	KafkaPrincipal string
 	// Name and Role are for the frame. Role is empty without single sign-on.
 	Name, Role string
@@ -29,6 +29,8 @@ type User struct {
 	Permit Permit
 	// IsRestricted is set for the roles below administrator.
 	IsRestricted bool
+	// HasOwnToken is set if the clients have the person's own access token.
+	HasOwnToken bool
 	// Masks apply to every record that a page reads. While there are any, pages also leave out texts
 	// that can quote a record.
 	Masks mask.Rules

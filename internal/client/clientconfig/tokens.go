@@ -59,6 +59,9 @@ func (s settings) bearer(login map[string]string, b *Bounds) (sasl.Mechanism, er
 	return m, err
 }
 
+// Bearer returns the mechanism OAUTHBEARER, which calls token for each login.
+func Bearer(token func(context.Context) (string, error)) sasl.Mechanism { return bearer{token: token} }
+
 // bearer is the mechanism OAUTHBEARER. That of franz-go hides the broker's refusal of a token.
 type bearer struct {
 	token      tokenSource

@@ -5,6 +5,7 @@ package rest
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net/http"
 	"strings"
@@ -38,6 +39,8 @@ type Config struct {
 	Properties map[string]string
 	// NoFile leaves out the file and the brokers of the environment if Kafka is empty.
 	NoFile bool
+	// Token replaces the login in the settings, unless it is nil.
+	Token func(context.Context) (string, error)
 	// CacheBytes limits the cached schemas; 0: 64 MiB.
 	CacheBytes int
 }
@@ -69,6 +72,9 @@ func Open(config Config) (*Client, error) {
 	t, err := s.transport()
 	if err != nil {
 		return nil, err
+	}
+	for i := 0; config.Token != nil && i < len(t.endpoints); i++ {
+		t.endpoints[i].login.Login = clientconfig.Login{Token: config.Token}
 	}
 	c, err := newClient(t)
 	c.schemas.Limit = cmp.Or(config.CacheBytes, cacheBytes)

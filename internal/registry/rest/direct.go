@@ -23,6 +23,13 @@ func (c *Client) HasLogin() bool {
 	})
 }
 
+// IsExposed reports whether the network can read the requests to an address.
+func (c *Client) IsExposed() bool {
+	return slices.ContainsFunc(c.endpoints, func(e endpoint) bool {
+		return e.url.Scheme != "https" && !isLoopback(e.url.Hostname())
+	})
+}
+
 func hasCertificate(to http.RoundTripper) bool {
 	t, ok := to.(*http.Transport)
 	return ok && t.TLSClientConfig != nil && (len(t.TLSClientConfig.Certificates) > 0 || t.TLSClientConfig.GetClientCertificate != nil)

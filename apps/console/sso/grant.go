@@ -1,0 +1,165 @@
+package sso
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/oauth2"
+)
+
+// refreshDefault is how often the tokens for brokers are refreshed if they last longer.
+const refreshDefault = 5 * time.Minute
+
+var errNoRefreshToken = errors.New("the identity provider has issued no refresh token: " +
+	"allow that grant for the console, and add offline_access to oidc.scopes if the provider needs it")
+
+// Grant is a person's login for as long as the provider confirms it. Any goroutine may use it.
+//
+// Only one refresh runs at a time, and no browser can cancel it: a provider that rotates refresh
+// tokens takes a second use of the same token for theft. The first failure ends the grant.
+type Grant struct {
+	provider *Provider
+	// OnEnd is called once if a refresh fails. It is set before the grant is used.
+	OnEnd func(error)
+
+	// refreshing is held during a refresh.
+	refreshing sync.Mutex
+	state      atomic.Pointer[grantState]
+}
+
+// grantState is the result of the login or of a refresh.
+type grantState struct {
+	person *Person
+	// identity has the claims of the last ID token.
+	identity        claims
+	access, refresh string
+	// due is the time of the next refresh. The zero time is never.
+	due time.Time
+	// err is why the grant has ended.
+	err error
+}
+
+// refreshes reports whether logins are confirmed with the provider from time to time.
+func (c *Config) refreshes() bool { return c.RefreshInterval > 0 || c.KeepsTokens }
+
+// newGrant keeps the tokens only if they have a use.
+func (p *Provider) newGrant(person *Person, identity claims, tokens *oauth2.Token) (*Grant, error) {
+	g, state := &Grant{provider: p}, &grantState{person: person}
+	if p.config.RefreshInterval > 0 && tokens.RefreshToken == "" {
+		return nil, fmt.Errorf("oidc.refresh-interval is set, but %w", errNoRefreshToken)
+	}
+	if p.config.refreshes() {
+		state = p.stateOf(person, identity, tokens)
+	}
+	g.state.Store(state)
+	return g, nil
+}
+
+// stateOf leaves a third of a token's life for the brokers' connections to get the next one.
+func (p *Provider) stateOf(person *Person, identity claims, tokens *oauth2.Token) *grantState {
+	wait, left := cmp.Or(p.config.RefreshInterval, refreshDefault), time.Until(tokens.Expiry)
+	switch {
+	case tokens.Expiry.IsZero() || !p.config.KeepsTokens:
+	case tokens.RefreshToken == "":
+		wait = left
+	default:
+		wait = min(wait, left*2/3)
+	}
+	return &grantState{person: person, identity: identity, access: tokens.AccessToken, refresh: tokens.RefreshToken,
+		due: time.Now().Add(wait)}
+}
+
+func (s *grantState) isDue() bool {
+	return s.err == nil && !s.due.IsZero() && !time.Now().Before(s.due)
+}
+
+// Person returns who has logged in. The pointer changes when a refresh finds other claims.
+func (g *Grant) Person() *Person { return g.state.Load().person }
+
+// IsValid reports the result of the last refresh, and begins another one if that is due.
+func (g *Grant) IsValid() bool {
+	s := g.state.Load()
+	if s.isDue() && g.refreshing.TryLock() {
+		go func() {
+			defer g.refreshing.Unlock()
+			g.refreshIfDue()
+		}()
+	}
+	return s.err == nil
+}
+
+// Confirm waits for a refresh that is due, and returns an error if the grant has ended.
+func (g *Grant) Confirm() error {
+	if g.state.Load().isDue() {
+		g.refreshing.Lock()
+		defer g.refreshing.Unlock()
+		g.refreshIfDue()
+	}
+	return g.state.Load().err
+}
+
+// Token returns the current access token.
+func (g *Grant) Token(context.Context) (string, error) {
+	err := g.Confirm()
+	return g.state.Load().access, err
+}
+
+// refreshIfDue needs the lock.
+func (g *Grant) refreshIfDue() {
+	last := g.state.Load()
+	if !last.isDue() {
+		return
+	}
+	next, err := g.provider.refresh(last)
+	if err != nil {
+		next = &grantState{person: last.person, err: err}
+	}
+	g.state.Store(next)
+	if err != nil && g.OnEnd != nil {
+		g.OnEnd(err)
+	}
+}
+
+// refresh gets new tokens, and reads the person's groups again.
+func (p *Provider) refresh(last *grantState) (*grantState, error) {
+	if last.refresh == "" {
+		return nil, fmt.Errorf("the access token has expired, and %w", errNoRefreshToken)
+	}
+	ctx := oidc.ClientContext(context.Background(), p.http) // the client has a timeout
+	tokens, err := p.discovered.Load().oauth.TokenSource(ctx, &oauth2.Token{RefreshToken: last.refresh}).Token()
+	if err != nil {
+		return nil, p.explainFailure(err, last.refresh)
+	}
+	// Without a new ID token, the groups must not come from the old one.
+	identity := maps.Clone(last.identity)
+	maps.DeleteFunc(identity, func(name string, _ any) bool {
+		return strings.HasPrefix(p.config.GroupsClaim+".", name+".")
+	})
+	if raw, _ := tokens.Extra("id_token").(string); raw != "" {
+		identity, err = p.verify(ctx, raw)
+	}
+	if err != nil {
+		return nil, err
+	}
+	person, err := p.personOf(ctx, identity, tokens)
+	if err != nil {
+		return nil, err
+	}
+	person.idToken = last.person.idToken
+	switch {
+	case person.Subject != last.person.Subject:
+		return nil, errors.New("the refreshed token describes another person")
+	case reflect.DeepEqual(person, last.person):
+		person = last.person
+	}
+	return p.stateOf(person, identity, tokens), nil
+}
