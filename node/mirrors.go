@@ -36,6 +36,9 @@ type MirrorPort struct {
 	// Files is the data directory. Store is the object store, or nil.
 	Files vfs.FS
 	Store logview.Store
+	// LoginKeys returns the secrets that can have encrypted a login. With isForNew, it returns only
+	// the secret for a new login, or none if the nodes share none.
+	LoginKeys func(isForNew bool) ([]string, error)
 	// Image returns the node's metadata; nil while it starts or stops.
 	Image func() *image.Image
 	// Seed is the address with which a client of Dial begins.
@@ -54,7 +57,7 @@ func (n *Node) openMirrors() {
 	}
 	n.mirrors = n.config.Mirrors(MirrorPort{ID: n.config.ID, Log: n.log, Static: n.config.Values, Image: n.currentImage,
 		ConfiguredUsers: n.config.configuredUsers, HasSCRAM: n.config.hasSCRAM,
-		Files: n.files, Store: store,
+		Files: n.files, Store: store, LoginKeys: (&loginKeys{node: n}).get,
 		Seed: kafka.DirectAddress(n.config.ID),
 		Dial: func(ctx context.Context, _, address string) (net.Conn, error) {
 			return n.dialAsNode(ctx, mirrorPrincipal, address)

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,7 +32,7 @@ func (c *Config) checkProtections(l setting.Layers) error {
 				port.Name, strings.ToLower(port.Name), mapped)
 		}
 	}
-	if err := c.checkGroups(l); err != nil {
+	if err := cmp.Or(c.checkGroups(l), c.checkUnsignedTokens("false", c.openListeners()...)); err != nil {
 		return err
 	}
 	c.noteUnusedProtections(l)

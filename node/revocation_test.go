@@ -234,7 +234,8 @@ func TestRevokedLogins(t *testing.T) {
 		"listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config="+root,
 		"listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config="+scramAdmin,
 		"sasl.oauthbearer.jwks.endpoint.url=file://"+keys, "delegation.token.secret.key=shared",
-		"authorizer.class.name=acl", "allow.everyone.if.no.acl.found=true", "deleted.user.disconnect.enable=false")
+		"authorizer.class.name=acl", "allow.everyone.if.no.acl.found=true", "deleted.user.disconnect.enable=false",
+		"changed.password.disconnect.enable=false")
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	client := must[*kgo.Client](t)(kgo.NewClient(kgo.SeedBrokers(n.Kafka()),

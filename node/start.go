@@ -199,6 +199,9 @@ func (n *Node) start() error {
 	if err := n.saveClusterID(files, cluster.Format); err != nil {
 		return err
 	}
+	if err := n.refuseUnsignedTokens(); err != nil {
+		return err
+	}
 	if err := n.claimStore(); err != nil {
 		return err
 	}
@@ -442,6 +445,7 @@ func (n *Node) listenerOptions(i int, shared kafka.Options) kafka.Options {
 	one := &n.config.Listeners[i]
 	o.Listener = one.Name
 	o.SASL = one.sasl
+	o.HasUnchosenUnsignedTokens = n.config.checkUnsignedTokens("", n.config.Listeners[i]) != nil
 	if one.tls != nil {
 		o.TLS = &kafka.TLS{Config: one.tls.Config, Principal: one.tls.principal}
 		// As in Kafka, connections.max.reauth.ms holds only for SASL.

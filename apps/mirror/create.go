@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -45,8 +44,11 @@ func (r *Runner) create(ctx context.Context, q *protocol.MirrorJob, caller calle
 	if err != nil {
 		return nil, err
 	}
-	stored, _ := json.Marshal(d.MirrorDefinition) // it was decoded from JSON
-	set := &message.SetMirror{Mirror: message.Mirror{Name: d.name, ID: d.id, Version: 1, Definition: string(stored),
+	stored, err := r.node.encode(d.MirrorDefinition)
+	if err != nil {
+		return nil, err
+	}
+	set := &message.SetMirror{Mirror: message.Mirror{Name: d.name, ID: d.id, Version: 1, Definition: stored,
 		SourceCluster: plan.SourceCluster, HasCuts: plan.HasCuts, ACLs: l.rights.first}}
 	switch err := s.assess(ctx, set); {
 	case err != nil:

@@ -1,8 +1,8 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -237,12 +237,12 @@ func (r *Runner) redefine(ctx context.Context, q *protocol.MirrorJob, d *definit
 			return err
 		}
 	}
-	stored, err := json.Marshal(d.MirrorDefinition)
-	if err != nil {
+	stored, err := r.node.encode(d.MirrorDefinition)
+	if err != nil && q.Op != protocol.MirrorDelete {
 		return err
 	}
 	return l.change(ctx, func(set *message.SetMirror) bool {
-		set.Mirror.Definition = string(stored)
+		set.Mirror.Definition = cmp.Or(stored, d.stored)
 		set.Remove = q.Op == protocol.MirrorDelete
 		set.WithTopics = q.WithTopics
 		return true

@@ -32,6 +32,8 @@ type Node struct {
 	// Files is the data directory. Store is the object store, or nil.
 	Files vfs.FS
 	Store logview.Store
+	// LoginKeys is node.MirrorPort.LoginKeys; nil: there are none.
+	LoginKeys func(isForNew bool) ([]string, error)
 	// Image returns the node's metadata, or nil.
 	Image func() *image.Image
 	// Seed and Dial lead to the nodes of this cluster, with all rights.

@@ -14,6 +14,10 @@ import (
 // sourceLogin returns the options for a source's properties. The settings that bound them are
 // read-only, so the right to create a mirror cannot widen them.
 func (n *Node) sourceLogin(properties map[string]string) ([]kgo.Opt, error) {
+	properties, err := n.unseal(properties)
+	if err != nil {
+		return nil, err
+	}
 	feature := clientconfig.Level5Feature(properties)
 	if feature == "" {
 		return clientconfig.PortableOptions(properties, clientconfig.Bounds{})
@@ -38,7 +42,7 @@ func (n *Node) sourceLogin(properties map[string]string) ([]kgo.Opt, error) {
 // noteLogin has the partitions report a failed login. The conductor cannot, since each node has its
 // own secrets. The caller holds the lock.
 func (c *copier) noteLogin(err error) {
-	if !clientconfig.LacksSecret(err) && !fault.LoginRefused(err) {
+	if !clientconfig.LacksSecret(err) && !fault.LoginRefused(err) && !errors.Is(err, errSealed) {
 		return
 	}
 	problem := fmt.Sprintf("node %d cannot log in to the source: %v", c.node.ID, err)

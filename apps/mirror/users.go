@@ -1,7 +1,6 @@
 package mirror
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -15,7 +14,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/apps/mirror/rights"
-	"github.com/troupe-broker/troupe/internal/format/jaas"
 	"github.com/troupe-broker/troupe/transport/kafka/mirroring"
 )
 
@@ -67,8 +65,7 @@ func (d *definition) hasDeleted(img *image.Image, seenThere map[string]string, n
 
 // login returns the mirror's own user at the source, which no client needs here.
 func (d *definition) login() string {
-	module, _ := jaas.Parse(d.Source["sasl.jaas.config"]) // a source without SASL has none
-	return d.renames().User(cmp.Or(module.Options["username"], d.Source["sasl.username"]))
+	return d.renames().User(userOf(d.Source))
 }
 
 // noteSeen remembers the source's users, so that a deleted one is recognized here.

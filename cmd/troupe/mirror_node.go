@@ -8,6 +8,6 @@ import (
 // newMirrors is node.Config.Mirrors.
 func newMirrors(port node.MirrorPort) node.Mirrors {
 	return mirror.NewRunner(mirror.Node{ID: port.ID, Log: port.Log, Static: port.Static, Image: port.Image,
-		Files: port.Files, Store: port.Store,
+		Files: port.Files, Store: port.Store, LoginKeys: port.LoginKeys,
 		Seed: port.Seed, Dial: port.Dial, ConfiguredUsers: port.ConfiguredUsers, HasSCRAM: port.HasSCRAM})
 }

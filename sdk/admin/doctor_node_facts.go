@@ -20,12 +20,12 @@ import (
 type nodeFacts struct {
 	silence  error // nil: it answers
 	settings settingMap
-	// servesDeletedUsers is set if there are users, and by default their deletion ends no connection.
-	servesDeletedUsers bool
-	dirs               []logDir
-	sizes              map[partitionRef]int64 // nil: unknown
-	vitals             *NodeVitals            // nil: unknown
-	skipped            []SkippedCheck
+	// unchosenDefaults name the safeDefaults that are off by default.
+	unchosenDefaults []string
+	dirs             []logDir
+	sizes            map[partitionRef]int64 // nil: unknown
+	vitals           *NodeVitals            // nil: unknown
+	skipped          []SkippedCheck
 	// reportErr is why vitals is nil.
 	reportErr error
 }
@@ -85,16 +85,18 @@ func (c *Client) gatherNodeFacts(ctx context.Context, p *Cluster) map[int32]node
 // load asks a node for its settings and directories. It returns an error if the node is silent.
 func (n *nodeFacts) load(ctx context.Context, to kmsg.Requestor, id int32) error {
 	name := strconv.Itoa(int(id))
-	settings, err := describeSettings(ctx, to, kmsg.ConfigResourceTypeBroker, []string{name}, replicationOf(""),
-		replicationOf(groupStateTopic), replicationOf(txnStateTopic), replicationOf(shareStateTopic), "auto.leader.rebalance.enable",
-		"leader.replication.throttled.rate", "follower.replication.throttled.rate", lastBackupSetting,
-		preferredRacksSetting, rackRepairSetting, disconnectSetting)
+	wanted := []string{replicationOf(""), replicationOf(groupStateTopic), replicationOf(txnStateTopic),
+		replicationOf(shareStateTopic), "auto.leader.rebalance.enable", "leader.replication.throttled.rate",
+		"follower.replication.throttled.rate", lastBackupSetting, preferredRacksSetting, rackRepairSetting}
+	for _, d := range safeDefaults {
+		wanted = append(wanted, d.setting)
+	}
+	settings, err := describeSettings(ctx, to, kmsg.ConfigResourceTypeBroker, []string{name}, wanted...)
 	if settings == nil {
 		return err
 	}
 	n.settings = settings[name]
-	n.servesDeletedUsers = n.settings[disconnectSetting] == "false" &&
-		isDefaultAt(ctx, to, name, disconnectSetting) && hasStoredUsers(ctx, to)
+	n.unchosenDefaults = unchosenDefaults(ctx, to, name, n.settings)
 	if err != nil {
 		reason := skipReason(err)
 		if errors.Is(err, kerr.ClusterAuthorizationFailed) {

@@ -131,6 +131,9 @@ const (
 	FindingOpenPort            FindingKind = "open-port"
 	FindingDeletedUsersStay    FindingKind = "deleted-users-stay"
 	FindingGroupRulesUnmatched FindingKind = "group-rules-unmatched"
+	FindingOldPasswordsStay    FindingKind = "old-passwords-stay"
+	FindingMirrorLoginsInClear FindingKind = "mirror-logins-in-clear"
+	FindingUnsignedTokens      FindingKind = "unsigned-tokens"
 	FindingFragileQuorum       FindingKind = "fragile-quorum"
 	FindingAtMinISR            FindingKind = "at-min-isr"
 	FindingOutOfSync           FindingKind = "out-of-sync"
@@ -183,7 +186,8 @@ func sortByHarm(findings []Finding) {
 		FindingMirrorNotReady, FindingMirrorKeepsAccess, FindingMirrorPaused, FindingMirrorEnded,
 		FindingNodeNotReady, FindingDiskFilling, FindingSetAside, FindingOpenPort, FindingFragileQuorum, FindingAtMinISR, FindingOutOfSync,
 		FindingStoreCopied, FindingUnfinishedRestore, FindingOldBackup,
-		FindingOneReplica, FindingRiskySetting, FindingGroupRulesUnmatched, FindingDeletedUsersStay,
+		FindingOneReplica, FindingRiskySetting, FindingUnsignedTokens, FindingGroupRulesUnmatched,
+		FindingDeletedUsersStay, FindingOldPasswordsStay, FindingMirrorLoginsInClear,
 		FindingRackNames, FindingNoRack, FindingRackMajority, FindingTwoRacks, FindingOneRack, FindingCrowdedRack, FindingNoSpareRack,
 		FindingUnevenRacks, FindingPreferredRacks,
 		FindingStuckMove, FindingClock, FindingFewReplicas, FindingMixedVersions, FindingLevelHeld,

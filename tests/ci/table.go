@@ -179,7 +179,7 @@ func operationJobs() []*job {
 		group(job{name: "operations"},
 			job{name: "commands", packages: "cmd/..."},
 			job{name: "apply", packages: "apps/kubernetes tests/apply", watches: "apps/apply apps/manifest apps/security"},
-			job{name: "teams", packages: "tests/teams",
+			job{name: "teams", packages: "tests/teams", needs: "0.6.0",
 				watches: ports + "actors/broker apps/security apps/callers apps/proxy apps/console apps/mirror"},
 			job{name: "backups", packages: "apps/backups"},
 			job{name: "kafkatools", packages: "tests/kafkatools", watches: "apps/kafkatools"},

@@ -24,7 +24,7 @@ var composedNames = regexp.MustCompile(`^(offsets\.topic|transaction\.state\.log
 	`|^(group\.consumer\.(min|max)|consumer)\.(session\.timeout|heartbeat\.interval)\.ms$|^` + regexp.QuoteMeta(setting.CordonedDirs) + `$` +
 	`|^deletion\.protection$|^origin\.topics$|^feature\.level\.hold$` +
 	`|^errors\.deadletterqueue\.|^node\.probation\.|^deleted\.(topic|user)\.|^mirror\.(secret|aws)\.` +
-	`|^sasl\.oauthbearer\.groups\.` +
+	`|^sasl\.oauthbearer\.groups\.|^changed\.password\.|^mirror\.login\.encryption\.` +
 	`|^(min\.insync|preferred)\.racks$|^rack\.repair\.enable$|^(auto\.)?balance\.|^backup\.last$|^` + regexp.QuoteMeta(setting.RemoteURL) + `$`)
 
 // TestNoEffectMarksUnusedSettings checks that NoEffect is set on exactly those settings that the

@@ -3,16 +3,21 @@ package kafka
 import (
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
-// A deleted user's connection ends at its next request or response. An idle connection has no
-// access to lose, so no timer watches it.
+// A deleted user's connection ends at its next request or response, and so does one whose password
+// has changed. An idle connection has no access to lose, so no timer watches it.
 
-var errUserDeleted = errors.New("the user was deleted, or the delegation token revoked")
+var (
+	errUserDeleted     = errors.New("the user was deleted, or the delegation token revoked")
+	errPasswordChanged = errors.New("the password has changed since the login")
+)
 
 // loginOwner is what the metadata had of a SASL client's user at the login.
 type loginOwner struct {
@@ -20,7 +25,7 @@ type loginOwner struct {
 	user image.User
 	// token is the id of the delegation token; empty for another login.
 	token string
-	// checked has the last passwords and tokens among which the user and the token were found.
+	// checked has the last passwords and tokens by which the login still counted.
 	checked image.LoginVersion
 }
 
@@ -34,23 +39,35 @@ func (k *connection) noteOwner(c stage.Context, img *image.Image) {
 }
 
 func (o *loginOwner) isDeleted(img *image.Image) bool {
-	if o.checked == img.LoginVersion() {
-		return false
-	}
-	if (o.user.Exists && img.User(o.name) != o.user) || (o.token != "" && img.DelegationToken(o.token) == nil) {
-		return true
-	}
-	o.checked = img.LoginVersion()
-	return false
+	return (o.user.Exists && img.User(o.name) != o.user) || (o.token != "" && img.DelegationToken(o.token) == nil)
 }
 
-// checkOwner returns an error if the connection has to end because its user was deleted.
-func (k *connection) checkOwner(img *image.Image) error {
-	if k.owner == nil || !k.owner.isDeleted(img) || !k.resolveSettings(img).layers.Bool(setting.DeletedUserDisconnect) {
+// hasOtherPassword reports whether the user exists, and the password of a login is no longer its
+// own. login follows the changes that its own connection makes, and is nil without a password.
+func (o *loginOwner) hasOtherPassword(img *image.Image, login *message.Login) bool {
+	return o.token == "" && img.User(o.name).Exists && login.Revoked(img)
+}
+
+// checkOwner returns an error if the connection has to end because its user was deleted, or its
+// password changed.
+func (k *connection) checkOwner(img *image.Image) (err error) {
+	o := k.owner
+	if o == nil || o.checked == img.LoginVersion() {
 		return nil
 	}
-	k.opts.Audit.LoginFailed(k.auditClient(), k.owner.name, errUserDeleted.Error())
-	return errUserDeleted
+	isDeleted, isChanged := o.isDeleted(img), o.hasOtherPassword(img, k.login.Login(time.Time{}))
+	switch {
+	case !isDeleted && !isChanged:
+		o.checked = img.LoginVersion()
+	case isDeleted && k.resolveSettings(img).layers.Bool(setting.DeletedUserDisconnect):
+		err = errUserDeleted
+	case isChanged && k.resolveSettings(img).layers.Bool(setting.ChangedPasswordDisconnect):
+		err = errPasswordChanged
+	}
+	if err != nil {
+		k.opts.Audit.LoginFailed(k.auditClient(), o.name, err.Error())
+	}
+	return err
 }
 
 // withholdFromDeleted refuses a request whose user was deleted while it waited, as a fetch does.

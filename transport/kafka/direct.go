@@ -53,7 +53,7 @@ func (l *Listener) ServeDirect(conn net.Conn, client Direct) error {
 	case img == nil:
 		return errors.New("the node is starting or stopping")
 	case client.Password.Revoked(img):
-		return errors.New("the password has changed since the login")
+		return errPasswordChanged
 	case l.limits.Connections.full() || limitReached(l.limits.Connections.count(), l.layers().Number("max.connections")):
 		return errors.New("the node has as many connections as max.connections and the limit of open files allow")
 	}

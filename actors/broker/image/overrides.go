@@ -46,9 +46,12 @@ func (i *Image) Layers(node message.NodeID, static setting.Values) setting.Layer
 
 		Replicated: i.ReplicatesByDefault(),
 		Founded:    i.Feature(message.DefaultsFeature) >= message.Defaults06 && i.RecordedLevel() >= message.Level6,
-		Founded07:  i.Feature(message.DefaultsFeature) >= message.Defaults07 && i.RecordedLevel() >= message.Level7,
+		Founded07:  i.WasFounded07() && i.RecordedLevel() >= message.Level7,
 	}
 }
+
+// WasFounded07 reports whether a release after 0.6 has founded the cluster.
+func (i *Image) WasFounded07() bool { return i.Feature(message.DefaultsFeature) >= message.Defaults07 }
 
 // ReplicatesByDefault reports whether topics get three replicas, of which two must be in sync,
 // unless a setting has other numbers. All nodes have to agree on that, so it needs Level4.

@@ -9,5 +9,7 @@ var foundedDefaults = map[string]string{
 
 // defaults07 are the same for a cluster that was founded after release 0.6.
 var defaults07 = map[string]string{
-	DeletedTopicAutoCreate: "false",
+	DeletedTopicAutoCreate:    "false",
+	ChangedPasswordDisconnect: "true",
+	MirrorLoginEncryption:     "true",
 }

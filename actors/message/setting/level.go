@@ -93,6 +93,9 @@ var levels = map[string]int{
 
 	LogLevel: 7,
 
+	ChangedPasswordDisconnect: 7,
+	MirrorLoginEncryption:     7,
+
 	finishedTopic: 7,
 
 	"retention.paused.until": 7,

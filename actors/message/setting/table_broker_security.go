@@ -24,6 +24,9 @@ var brokerSecurity = []Setting{
 	{Name: "sasl.oauthbearer.allow.unverified.issuer", Type: Boolean, Default: "true",
 		Doc: "Whether signed tokens may have any issuer while sasl.oauthbearer.expected.issuer is not set. With " +
 			"false, which is Kafka's default, the broker does not start without that setting."},
+	{Name: "sasl.oauthbearer.allow.unsigned.tokens", Type: Boolean, Null: true, TroupeOnly: true,
+		Doc: "Whether a port that other machines reach may take tokens without a signature, with which everybody " +
+			"can log in as anybody. Unless it is set, only a cluster that was founded before release 0.7 starts so."},
 	{Name: "sasl.oauthbearer.clock.skew.seconds", Type: Int, Default: "30", Min: 0, MinSet: true,
 		Doc: "Time by which the clocks of broker and issuer may differ."},
 	{Name: "sasl.scram.allowed.users", Type: List, Default: "", TroupeOnly: true,
@@ -40,6 +43,9 @@ var brokerSecurity = []Setting{
 	{Name: DeletedUserDisconnect, Type: Boolean, Default: "false", Dynamic: ClusterWide, TroupeOnly: true,
 		Doc: "Whether open Kafka connections end when their user is deleted, or their delegation token is revoked. " +
 			"The default is true in a cluster that was founded with release 0.6 or later. See docs/operate/security.md."},
+	{Name: ChangedPasswordDisconnect, Type: Boolean, Default: "false", Dynamic: ClusterWide, TroupeOnly: true,
+		Doc: "Whether open Kafka connections end when the password with which they logged in is changed. " +
+			"The default is true in a cluster that was founded with release 0.7 or later."},
 	{Name: "connection.failed.authentication.delay.ms", Type: Int, Default: "100", Min: 0, MinSet: true,
 		Doc: "Time that the response to a failed login is held back."},
 	{Name: "ssl.client.auth", Type: String, Default: "none", Valid: []string{"required", "requested", "none"},
@@ -78,6 +84,9 @@ var brokerSecurity = []Setting{
 
 // DeletedUserDisconnect is the setting by which a deleted user's Kafka connections end.
 const DeletedUserDisconnect = "deleted.user.disconnect.enable"
+
+// ChangedPasswordDisconnect is the setting by which the Kafka connections of an old password end.
+const ChangedPasswordDisconnect = "changed.password.disconnect.enable"
 
 // GroupsClaim is the setting by which logins get groups.
 const GroupsClaim = "sasl.oauthbearer.groups.claim.name"

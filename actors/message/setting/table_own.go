@@ -94,6 +94,14 @@ var brokerOwn = []Setting{
 	{Name: "mirror.secret.hosts", Type: List, Default: "*", TroupeOnly: true,
 		Doc: "Brokers and token issuers to which a mirror may send a secret from this node's files or variables, " +
 			"as HOST or HOST:PORT. * matches any characters."},
+	{Name: MirrorLoginEncryption, Type: Boolean, Default: "false", Dynamic: ClusterWide, TroupeOnly: true,
+		Doc: "Whether a mirror's login is encrypted in the metadata when the mirror is created or updated. " +
+			"The default is true in a cluster that was founded with release 0.7 or later."},
+	{Name: "mirror.login.key", Type: Password, Default: "", TroupeOnly: true,
+		Doc: "Secret that encrypts the logins of mirrors, the same on all nodes. If it is empty, cluster.secret " +
+			"is used. A node without a cluster keeps its own in the file mirror.key."},
+	{Name: "mirror.login.old.key", Type: Password, Default: "", TroupeOnly: true,
+		Doc: "Former value of mirror.login.key or cluster.secret, for the logins that were encrypted with it."},
 	{Name: "mirror.aws.identities", Type: List, Default: "default", TroupeOnly: true,
 		Doc: "AWS identities of this node that a mirror may use for an IAM login: default, profile:NAME, " +
 			"or the ARN of a role. * matches any characters. Empty allows none."},
@@ -142,3 +150,6 @@ var brokerOwn = []Setting{
 	{Name: "memory.limit.bytes", Type: Long, Default: "0", Min: 0, MinSet: true, TroupeOnly: true,
 		Doc: "Soft memory limit of the process. Near it, Go's garbage collector works harder. 0 means half of the memory of the machine or its cgroup."},
 }
+
+// MirrorLoginEncryption is the setting by which the metadata has no login of a mirror in clear.
+const MirrorLoginEncryption = "mirror.login.encryption.enable"
