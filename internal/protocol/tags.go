@@ -93,6 +93,10 @@ const ProgressTag = 10_000
 // leave out a transactional ID: the client may not see one, or a coordinator has no leader.
 const CompleteTag = 10_000
 
+// DescribableTag asks ListGroups for only the groups that the client may describe. Otherwise
+// DESCRIBE on the cluster lists all, as in Kafka.
+const DescribableTag = 10_000
+
 // PlacementTag asks ListPartitionReassignments for the Placements of the requested partitions. In
 // AlterPartitionReassignments it is PlannedMoves or ReleasePartitions.
 const PlacementTag = 10_000

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/tagged"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
@@ -94,7 +95,7 @@ func (c *collector) group(ctx context.Context, name string) (*groupFacts, error)
 // listGroups returns the groups that the user may see, by name, without members and offsets. Two
 // nodes can list a group while its coordinator moves. The error is why some may be missing.
 func (c *collector) listGroups(ctx context.Context) (all []*groupFacts, failure error) {
-	request := func(string) kmsg.Request { return kmsg.NewPtrListGroupsRequest() }
+	request := func(string) kmsg.Request { return tagged.ListGroups(c.kafka) }
 	responses := requestEach[*kmsg.ListGroupsResponse](ctx, c, c.addresses, request)
 	for node := range c.addresses {
 		r := responses[node]

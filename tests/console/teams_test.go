@@ -208,10 +208,10 @@ func TestPeopleKeepMasksOfOriginsThatTheyCannotLookUp(t *testing.T) {
 // TestPeopleKeepTheirSessionsOnlyWhileTheProviderRefreshesThem is T9.
 func TestPeopleKeepTheirSessionsOnlyWhileTheProviderRefreshesThem(t *testing.T) {
 	t.Parallel()
-	s := startTeams(t, "4", "")
+	s := startTeams(t, "6", "")
 	c := s.logIn(t, "zebra")
 	tail := c.begin("/records-tail?topic=zebra.orders&live=on", "")
-	for end := time.Now().Add(9 * time.Second); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
+	for end := time.Now().Add(13 * time.Second); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
 		c.expect(http.StatusOK, "zebra.orders", "/topics", "")
 		c.expect(http.StatusOK, "zebra.orders-key", "/schemas", "")
 	}

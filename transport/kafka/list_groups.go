@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // listGroupsAPI serves ListGroups, which lists the groups whose coordinator is on this broker
@@ -20,7 +21,9 @@ func onListGroups(c stage.Context, r *Request, q *kmsg.ListGroupsRequest) {
 	at := r.localCoordinators(groupTopic)
 	lists := make([][]message.ListedGroup, len(at))
 	failure := message.OK
-	g := newFanIn(func(c stage.Context) { r.Respond(c, listGroupsResponse(r, lists, failure)) })
+	_, isNarrowed := protocol.Field(&q.UnknownTags, protocol.DescribableTag)
+	all := !isNarrowed && r.mayCluster(kmsg.ACLOperationDescribe)
+	g := newFanIn(func(c stage.Context) { r.Respond(c, listGroupsResponse(r, lists, all, failure)) })
 	for i := range at {
 		g.pending++
 		ask := &message.ListGroups{States: q.StatesFilter, Types: q.TypesFilter}
@@ -64,13 +67,13 @@ func listErrorCode(r *Request, c stage.Context, at message.Address, code message
 	return message.CoordinatorNotAvailable
 }
 
-func listGroupsResponse(r *Request, lists [][]message.ListedGroup, failure message.Code) *kmsg.ListGroupsResponse {
+func listGroupsResponse(r *Request, lists [][]message.ListedGroup, all bool,
+	failure message.Code) *kmsg.ListGroupsResponse {
 	resp := kmsg.NewPtrListGroupsResponse()
 	resp.ErrorCode = int16(failure)
 	if failure != message.OK {
 		return resp
 	}
-	all := r.mayCluster(kmsg.ACLOperationDescribe)
 	for _, l := range slices.Concat(lists...) {
 		if all || r.maySee(kmsg.ACLResourceTypeGroup, l.Group) {
 			resp.Groups = append(resp.Groups, kmsg.ListGroupsResponseGroup{Group: l.Group, ProtocolType: l.ProtocolType, GroupState: l.State, GroupType: l.Type})

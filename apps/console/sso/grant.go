@@ -64,7 +64,7 @@ func (p *Provider) newGrant(person *Person, identity claims, tokens *oauth2.Toke
 	return g, nil
 }
 
-// stateOf leaves a third of a token's life for the brokers' connections to get the next one.
+// stateOf leaves half of a token's life for the brokers' connections to get the next one.
 func (p *Provider) stateOf(person *Person, identity claims, tokens *oauth2.Token) *grantState {
 	wait, left := cmp.Or(p.config.RefreshInterval, refreshDefault), time.Until(tokens.Expiry)
 	switch {
@@ -72,7 +72,7 @@ func (p *Provider) stateOf(person *Person, identity claims, tokens *oauth2.Token
 	case tokens.RefreshToken == "":
 		wait = left
 	default:
-		wait = min(wait, left*2/3)
+		wait = min(wait, left/2)
 	}
 	return &grantState{person: person, identity: identity, access: tokens.AccessToken, refresh: tokens.RefreshToken,
 		due: time.Now().Add(wait)}

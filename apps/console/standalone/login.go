@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/callers"
 	"github.com/troupe-broker/troupe/apps/console"
 	"github.com/troupe-broker/troupe/apps/console/web"
+	"github.com/troupe-broker/troupe/internal/client/tagged"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/transport/nats/rights"
 )
@@ -27,7 +28,11 @@ type userLogin struct {
 
 // open returns the user's clients. Brokers see the console's address, not the browser's.
 func (l *userLogin) open(netip.AddrPort) (*console.Clients, error) {
-	client, err := kgo.NewClient(l.Options()...)
+	options := l.Options()
+	if l.cluster.isPersonal { // the right to see the overview must not name other teams' groups
+		options = append(options, tagged.OnlyDescribable())
+	}
+	client, err := kgo.NewClient(options...)
 	if err != nil {
 		return nil, err
 	}
