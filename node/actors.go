@@ -187,7 +187,8 @@ func (p *Parts) newStream(l setting.Layers) func(message.PartitionID) func() sta
 		return jetstream.New(jetstream.Options{ID: id, IndexBlock: p.IndexBlock, PartSequences: p.PartSequences,
 			SubjectBytes:        int(l.Number("nats.subjects.memory.bytes")),
 			SubjectsFollowLimit: l.FollowsLimit("nats.subjects.memory.bytes"),
-			Memory:              p.Usage.StreamIndexes, Unacked: p.Usage.NATSUnacked, Validator: p.Validator})
+			Memory:              p.Usage.StreamIndexes, Unacked: p.Usage.NATSUnacked, Validator: p.Validator,
+			Traffic: p.Usage.Traffic})
 	}
 }
 

@@ -74,6 +74,7 @@ func (n *Node) natsSecurity() (s nats.Security) {
 	port, l := n.config.otherPorts.nats, n.config.Layers()
 	s.TLS = port.tls.serverConfig()
 	s.Audit = n.audit
+	s.Traffic = n.usage.Traffic
 	s.Policy = access.NewPolicy(l)
 	s.PrivateInboxes = l.Bool("nats.private.inboxes")
 	if port.sasl != nil {

@@ -388,6 +388,7 @@ func (n *Node) openListeners(cluster *clusterInfo) error {
 	n.counters = http.NewCounters(func(key int16) string { return kmsg.NameForKey(key) })
 	n.reporter = newReporter(n)
 	n.registry().MustRegister(n.collectors()...)
+	n.gatherers.Add(http.Usage{Traffic: n.usage.Traffic})
 	if l.Bool("http.partition.metrics") {
 		n.gatherers.Add(http.Partitions{Node: n.config.ID, Views: n.stage})
 	}
@@ -432,7 +433,7 @@ func (n *Node) collectors() []prometheus.Collector {
 	return []prometheus.Collector{n.counters, http.ClusterCollector{Node: n.config.ID, Views: n.stage},
 		expiredCollector{n}, logCollector{n.output},
 		diskCollector{n.config.ID, n.stage}, meshCollector{n.mesh}, natsCollector{n.nats}, healthCollector{n},
-		spaceCollector{n}, linkCollector{n},
+		spaceCollector{n}, linkCollector{n}, http.RackCollector{Traffic: n.rackTraffic},
 		registryCollector{n}, storeCollector{n}, &n.schemaRefusals, n.clientMetrics}
 }
 

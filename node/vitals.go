@@ -46,8 +46,9 @@ type reporter struct {
 func newReporter(n *Node) *reporter {
 	r := &reporter{node: n, started: time.Now()}
 	r.queries.Answer = r.answer
+	r.traffic.Ledger = n.usage.Traffic
 	r.history = history.New(history.Sources{Stage: n.stage, Files: n.files, Counters: n.counters, Traffic: &r.traffic, CPU: processorTime,
-		Static: n.config.Values, Space: n.space, Groups: n.usage.Groups})
+		Static: n.config.Values, Space: n.space, Groups: n.usage.Groups, Poll: n.trafficPoller()})
 	return r
 }
 
@@ -74,6 +75,9 @@ func (r *reporter) report(visible kafka.Visible) *vitals.Report {
 	report.Process.Connections = n.counters.OpenConnections()
 	report.Probations = n.probations()
 	r.history.AddRecent(report)
+	if n.rackTraffic() != nil {
+		report.Racks = r.history.RackTraffic()
+	}
 	report.Expired = r.expiredRecords(visible)
 	r.addStore(report, visible)
 	report.ClientState = reportClientState(n.usage, visible)

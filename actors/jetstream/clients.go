@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/jetstream/consumer"
 	"github.com/troupe-broker/troupe/actors/jetstream/saving"
 	"github.com/troupe-broker/troupe/actors/message"
+	ledger "github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
@@ -121,10 +122,17 @@ type outbox struct {
 	refused int
 	// buffers are returned to their pool by the listener, when it has sent what is in them.
 	buffers [][]byte
+	traffic stepTraffic
 }
 
 // send publishes messages to clients, together with all others of this step.
 func (o *outbox) send(m ...message.NATSMessage) { o.messages = append(o.messages, m...) }
+
+// sendStored is send for a message of the stream.
+func (o *outbox) sendStored(m message.NATSMessage) {
+	o.traffic.add(ledger.Out, m.Data)
+	o.send(m)
+}
 
 // sendStatus publishes a message that has only a status, such as "404 Message Not Found".
 func (o *outbox) sendStatus(to, status string) {

@@ -24,9 +24,10 @@ func (d *reader) directGet(c stage.Context, m *message.NATSMessage) {
 			case !canSend(c, r):
 				d.outbox.sendStatus(to, "413 Message Too Large")
 			case bare:
-				d.outbox.send(message.NATSMessage{Subject: to, Data: r.Data, Answer: true})
+				d.outbox.sendStored(message.NATSMessage{Subject: to, Data: r.Data, Answer: true})
 			default:
-				d.outbox.send(message.NATSMessage{Subject: to, Header: r.placeHeader(d.replica.name), Data: r.Data, Answer: true})
+				d.outbox.sendStored(message.NATSMessage{Subject: to, Header: r.placeHeader(d.replica.name),
+					Data: r.Data, Answer: true})
 			}
 		})
 	}
@@ -40,7 +41,7 @@ func (d *reader) directGet(c stage.Context, m *message.NATSMessage) {
 				out.Header = r.placeHeader(d.replica.name, server.JSNumPending, strconv.FormatUint(one.Left, 10),
 					server.JSLastSequence, strconv.FormatUint(one.Before, 10))
 			}
-			d.outbox.send(out)
+			d.outbox.sendStored(out)
 		})
 	}
 	if a.Status != "" {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/jetstream/publishing"
 	"github.com/troupe-broker/troupe/actors/message"
+	ledger "github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
@@ -176,6 +177,7 @@ func (s *Stream) appendedReady(c stage.Context) {
 		now := c.Now()
 		for i := range b.Messages {
 			m := &b.Messages[i]
+			s.outbox.traffic.add(ledger.In, m.Data)
 			if m.Offset >= s.index.next() {
 				r = Record{Offset: m.Offset, Subject: m.Subject, Time: m.Time, Headers: m.Headers, Data: m.Data}
 				s.apply(c, &r, now)

@@ -215,7 +215,7 @@ func (d *reader) sendOutput(c stage.Context, o *output, r *Record) {
 	case o.sequence == 0:
 		d.outbox.send(message.NATSMessage{Subject: one.To, Reply: one.Reply, Header: []byte(one.Header)})
 	case r != nil:
-		d.outbox.send(deliveryOf(one, r))
+		d.outbox.sendStored(deliveryOf(one, r))
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/jetstream/publishing"
 	"github.com/troupe-broker/troupe/actors/jetstream/saving"
 	"github.com/troupe-broker/troupe/actors/message"
+	ledger "github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/registry/validation"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/internal/memory/shares"
@@ -31,6 +32,8 @@ type Options struct {
 	SubjectsFollowLimit bool
 	// Memory is the node's share for the indexes of all streams, and Unacked that for consumers.
 	Memory, Unacked *shares.Pool
+	// Traffic counts the messages of each topic; nil: they are not counted.
+	Traffic *ledger.Traffic
 	// Validator checks messages against schemas. Only topics that ask for that need it.
 	Validator *validation.Validator
 }
@@ -134,6 +137,7 @@ func (s *Stream) Receive(c stage.Context) {
 		s.handle(c)
 	}
 	s.reportQueued(c)
+	s.outbox.traffic.flush(s.options.Traffic, s.replica.leadership)
 	s.outbox.flush(c)
 	s.publishUsage(c)
 	s.reloadDeleted(c)

@@ -15,7 +15,7 @@ import (
 var leastRoles = sync.OnceValue(func() map[string]config.Role {
 	all := map[string]config.Role{}
 	for role, paths := range map[config.Role]string{
-		config.Viewer: `/ /node /node-settings
+		config.Viewer: `/ /node /node-settings /usage
 			/topics /topic /partitions /topic-clients /topic-settings /deleted-topics
 			/records /record /records-search /records-tail /records-export /record-download
 			/groups /group /queues /queue /queue-records /transactions /transaction

@@ -19,7 +19,8 @@ import (
 
 func sections() []web.Section {
 	return []web.Section{overview.Section(), topics.Section(), records.Section(), groups.Section(), groups.QueueSection(),
-		transactions.Section(), schemas.Section(), connectors.Section(), mirrors.Section(), jetstream.Section(), access.Section()}
+		transactions.Section(), schemas.Section(), connectors.Section(), mirrors.Section(), jetstream.Section(),
+		overview.UsageSection(), access.Section()}
 }
 
 // Kind is the kind of a route.

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
@@ -19,7 +20,8 @@ func newClusterWhatIf() *cobra.Command {
 	c := b.attach(&cobra.Command{
 		Use: "what-if", Short: "Show what the loss of a rack or a node would stop", Args: cobra.NoArgs,
 		Long: `Show what the loss of a rack or a node would stop: the majority of the metadata quorum, partitions, the coordinators of groups and
-transactions, NATS consumers and the schema registry. It changes nothing.
+transactions, NATS consumers and the schema registry.
+It also shows the traffic that each surviving node would get. It changes nothing.
 
 All racks and nodes that the flags name are lost together. Without flags it shows the loss of each rack, or of each node if there
 are no racks. It starts from the current state: nodes that are down stay down, and replicas that are out of sync do not count. Anything
@@ -111,10 +113,27 @@ func drawForecast(out io.Writer, f *admin.Forecast, inDetail bool) (err error) {
 	} else {
 		err = outagesTable(out, f.Outages)
 	}
+	err = errors.Join(err, trafficTable(out, f.Outages))
 	for _, s := range f.NotChecked {
 		fmt.Fprintf(out, "not checked: %s: %s\n", s.Check, s.Reason)
 	}
 	return err
+}
+
+// trafficTable prints what clients would send to each node that is left, unless all are idle.
+func trafficTable(out io.Writer, outages []admin.Outage) error {
+	isBusy := func(t admin.NodeTraffic) bool { return t.InAfter+t.OutAfter >= 1<<10 }
+	if !slices.ContainsFunc(outages, func(o admin.Outage) bool { return slices.ContainsFunc(o.Traffic, isBusy) }) {
+		return nil
+	}
+	fmt.Fprintln(out, "\nTraffic of clients in a second, on the nodes that are left:")
+	return table(out, "LOSS NODE IN IN-AFTER OUT OUT-AFTER", func(row func(...any)) {
+		for _, o := range outages {
+			for _, t := range o.Traffic {
+				row(o.Cause(), t.Node, text.Bytes(t.In), text.Bytes(t.InAfter), text.Bytes(t.Out), text.Bytes(t.OutAfter))
+			}
+		}
+	})
 }
 
 func drawOutage(out io.Writer, o *admin.Outage) error {

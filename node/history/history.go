@@ -43,6 +43,8 @@ type Sources struct {
 	Static   setting.Values
 	// Groups counts the groups that the node coordinates.
 	Groups *usage.Coordinators
+	// Poll completes Traffic.Ledger before each measurement.
+	Poll func(*image.Image)
 	// CPU returns the processor time that the process has used.
 	CPU func() time.Duration
 }
@@ -70,6 +72,7 @@ type History struct {
 	groups     groupSeries
 	partitions partitionRates
 	filling    filling
+	usage      usageRates
 	// closedSizes are the last of the size meter.
 	closedSizes closedSizes
 	// uploads are the last of the upload meter. The map does not change.
@@ -83,6 +86,7 @@ func New(s Sources) *History {
 	h.topics.began = time.Now()
 	h.topics.last = h.topics.began
 	h.partitions.last = h.topics.began
+	h.usage.last = h.topics.began
 	return h
 }
 
@@ -106,7 +110,9 @@ func (h *History) Run(stop <-chan struct{}) {
 		if img := h.sources.image(); img != nil {
 			h.sample(img, traffic.measure(img), sizes.measure(img))
 			waiting := uploads.measure(time.Now(), img)
+			h.sources.Poll(img)
 			h.mu.Lock()
+			h.usage.record(time.Now(), h.sources.Traffic.Ledger)
 			h.partitions.record(time.Now(), traffic.partitions)
 			h.closedSizes = sizes.closed
 			h.filling.record(time.Now(), h.sources.Space.State(), sizes.topics)
@@ -166,6 +172,9 @@ func (h *History) Answer(q vitals.Query, visible kafka.Visible, reply *vitals.Re
 	if q.Trends {
 		reply.Topics = h.topics.rates(img, func(name string) bool { return visible(kmsg.ACLResourceTypeTopic, name) })
 		reply.Groups = h.groups.newest(visible)
+	}
+	if q.Users {
+		reply.Users = h.usage.ofUsers()
 	}
 	if len(q.WaitsOf) > 0 {
 		reply.Waits = h.groups.waits(img, q.WaitsOf, visible)

@@ -68,6 +68,9 @@ func (m *trafficMeter) survey(img *image.Image) {
 		return img.TopicByID(id) == nil && m.sources.image().TopicByID(id) == nil
 	}
 	m.sources.Traffic.Forget(deleted)
+	m.sources.Traffic.Ledger.Topics.Forget(func(name string) bool {
+		return img.Topic(name) == nil && m.sources.image().Topic(name) == nil
+	})
 	maps.DeleteFunc(m.totals, func(id message.TopicID, _ kafka.TrafficTotals) bool { return deleted(id) })
 	maps.DeleteFunc(m.streams, func(id message.TopicID, _ *streamGrowth) bool { return deleted(id) })
 	for t := range img.Topics() {

@@ -134,6 +134,7 @@ const (
 	FindingOldPasswordsStay    FindingKind = "old-passwords-stay"
 	FindingMirrorLoginsInClear FindingKind = "mirror-logins-in-clear"
 	FindingUnsignedTokens      FindingKind = "unsigned-tokens"
+	FindingCrossRackTraffic    FindingKind = "cross-rack-traffic"
 	FindingFragileQuorum       FindingKind = "fragile-quorum"
 	FindingAtMinISR            FindingKind = "at-min-isr"
 	FindingOutOfSync           FindingKind = "out-of-sync"
@@ -189,7 +190,7 @@ func sortByHarm(findings []Finding) {
 		FindingOneReplica, FindingRiskySetting, FindingUnsignedTokens, FindingGroupRulesUnmatched,
 		FindingDeletedUsersStay, FindingOldPasswordsStay, FindingMirrorLoginsInClear,
 		FindingRackNames, FindingNoRack, FindingRackMajority, FindingTwoRacks, FindingOneRack, FindingCrowdedRack, FindingNoSpareRack,
-		FindingUnevenRacks, FindingPreferredRacks,
+		FindingUnevenRacks, FindingPreferredRacks, FindingCrossRackTraffic,
 		FindingStuckMove, FindingClock, FindingFewReplicas, FindingMixedVersions, FindingLevelHeld,
 		FindingHotPartition, FindingLeaderSkew, FindingReplicaSkew, FindingDiskSkew, FindingPartitionSkew,
 	}

@@ -98,6 +98,7 @@ func (m *lossModel) load(ctx context.Context, c *Client, reports []NodeVitals) (
 	}
 	asked.Go(func() { m.topics, topicsErr = c.gatherTopicSettings(ctx, m.Cluster) })
 	asked.Go(func() { groupsErr = m.loadKeys(ctx, c) })
+	asked.Go(func() { m.served = c.loadServedTraffic(ctx) })
 	asked.Wait()
 	switch {
 	case vitalsErr != nil:

@@ -39,6 +39,7 @@ type lossModel struct {
 	// groups are sorted names. Without them and topicIDs, an outage names no groups and no streams.
 	groups   []string
 	topicIDs map[string][16]byte
+	served   servedTraffic
 }
 
 func newLossModel(p *Cluster, topics map[string]settingMap) *lossModel {
@@ -114,7 +115,9 @@ func (m *lossModel) forecast(losses []Loss) *Forecast {
 	}
 	f := &Forecast{Present: m.outageBeyond(down, func(Partition) Effect { return "" }), Outages: []Outage{}, NotChecked: []SkippedCheck{}}
 	for _, l := range losses {
-		f.Outages = append(f.Outages, m.outage(l))
+		o := m.outage(l)
+		o.Traffic = m.trafficAfter(l.Nodes)
+		f.Outages = append(f.Outages, o)
 	}
 	if f.Present.Voters == 0 {
 		f.NotChecked = append(f.NotChecked, SkippedCheck{"the majority of the metadata quorum", "the controllers are no brokers"})

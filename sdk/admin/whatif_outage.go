@@ -36,6 +36,9 @@ type Outage struct {
 	// StopsRegistry is set if the partition of _schemas stops.
 	StopsRegistry bool `json:"stops_registry"`
 
+	// Traffic has each node that is left, by ID. It is empty if no node reports any.
+	Traffic []NodeTraffic `json:"traffic,omitempty"`
+
 	// outsideRacks are those of Nodes that are in none of Racks.
 	outsideRacks []int32
 }

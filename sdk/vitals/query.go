@@ -38,6 +38,8 @@ type Query struct {
 	Group string `json:"group,omitempty"`
 	// Trends asks for the newest values of all topics and groups that the client may describe.
 	Trends bool `json:"trends,omitempty"`
+	// Users asks for the traffic of each user. It needs DESCRIBE on the cluster.
+	Users bool `json:"users,omitempty"`
 	// WaitsOf names groups. The reply has the waits of the groups that the client may describe with
 	// all their topics.
 	WaitsOf []string `json:"waits_of,omitempty"`
@@ -72,6 +74,9 @@ type Reply struct {
 	Topics  map[string]Rates    `json:"topics,omitempty"`
 	Groups  map[string]GroupLag `json:"groups,omitempty"`
 	Clients []Client            `json:"clients,omitempty"`
+
+	// Users are by name. Beyond the node's limit they share the name "(other)".
+	Users map[string]UserTraffic `json:"users,omitempty"`
 
 	// Waits are by group, for the groups that the node coordinates.
 	Waits map[string][]Waits `json:"waits,omitempty"`

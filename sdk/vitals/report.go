@@ -29,6 +29,8 @@ type Report struct {
 	Store *Store `json:"store,omitempty"`
 	// Probations are the probations of all nodes, as this node's metadata has them.
 	Probations []Probation `json:"probations,omitempty"`
+	// Racks is zero for a node without broker.rack, and for nodes up to 0.6.0.
+	Racks RackTraffic `json:"racks,omitzero"`
 	Network
 
 	Disk         Disk          `json:"disk"`

@@ -140,7 +140,7 @@ func TestPeopleOfTwoTeamsSeeOnlyTheirOwnNames(t *testing.T) {
 		awaitTopic(t, s.Kafka, team+".new")
 		tab.Visit("records?topic=" + team + ".orders")
 		tab.Expect(`"owner": "`+team, map[string]string{"walrus": "[masked]", "zebra": "private"}[team])
-		for _, page := range []string{"", "groups", "queues", "schemas", "transactions", "deleted-topics"} {
+		for _, page := range []string{"", "groups", "queues", "schemas", "transactions", "deleted-topics", "usage"} {
 			tab.Visit(page)
 			tab.ExpectNot(other)
 		}

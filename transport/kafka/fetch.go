@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/transport/kafka/session"
@@ -47,6 +48,8 @@ type fetch struct {
 	unknownIsolation bool
 	// isProbe is set if the records do not count as traffic.
 	isProbe bool
+	// cause is why the records cross racks, or may.
+	cause usage.Cause
 	// fullResponse is set if the response names every partition, not only those with news.
 	fullResponse bool
 	// isUnkept is set if the node has no room to keep the partitions (fetch_unkept.go).

@@ -93,7 +93,7 @@ func (f *fetch) writeTopics(w writer, list []*session.Partition) (named leaders)
 		w.length(n)
 		for _, p := range list[:n] {
 			if !f.isProbe {
-				f.r.countFetched(p)
+				f.countFetched(p)
 			}
 			p.MarkSent()
 			f.writePartition(w, p, &named)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 	"github.com/troupe-broker/troupe/transport/kafka/cut"
@@ -60,10 +61,14 @@ func (k *connection) readFetch(c stage.Context, r *Request) (*fetch, message.Cod
 	} else if code := k.continueSession(c, r, &d, id, epoch); code != message.OK {
 		return f, code
 	}
+	f.cause = usage.FetchWithoutRack
 	if r.Version >= followerFetchVersion {
 		rack := d.text()
 		f.isProbe = string(rack) == vitals.ProbeRack
 		f.hold = cut.ParseHeldRack(rack)
+		if f.hold == nil { // a backup's rack is no place
+			f.cause = fetchCause(r.Image.Broker(r.Node()), rack)
+		}
 		if k.resolveSettings(r.Image).parsed.fetchFromClosest && f.hold == nil {
 			f.rack = string(rack)
 		}

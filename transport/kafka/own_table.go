@@ -93,6 +93,7 @@ var ownTags = []ownTag{
 		operations: []ownOperation{
 			{name: "Report", needs: toSeeNode, handle: typed(onVitals)},
 			{name: "Node", needs: toSeeNode, handle: typed(onVitals)},
+			{name: "Users", needs: toSeeNode, handle: typed(onVitals)},
 			{name: "Sizes", needs: toSeeNode, handle: typed(onVitals)},
 			{name: "Tiers", needs: toSeeNode, handle: typed(onVitals)},
 			{name: "Topic", needs: noNeeds, describes: kmsg.ACLResourceTypeTopic, handle: typed(onVitals)},

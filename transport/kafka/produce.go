@@ -399,6 +399,7 @@ func (p *produce) handleAnswer(c stage.Context, at int, answer any) {
 		p.r.conn.early.forget(part)
 		if batch := record.Batch(p.appends[at].Batch); a.Code == message.OK {
 			p.r.countTraffic(part.id, true, int64(batch.Count()), len(batch))
+			p.r.conn.opts.Traffic.countProduced(batch)
 			if part.expired {
 				p.r.countExpired(c, part.id.Topic, int64(batch.Count()), p.appends[at].MaxTimestamp)
 			}

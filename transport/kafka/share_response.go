@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/logview"
 )
@@ -145,6 +146,7 @@ func (f *shareRequest) writeRecords(w writer, id message.PartitionID, m *message
 	}
 	if size > 0 {
 		f.r.countTraffic(id, false, records, size)
+		f.r.conn.opts.Traffic.countCause(usage.QueueFetch, size)
 	}
 }
 

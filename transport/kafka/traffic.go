@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 	"github.com/troupe-broker/troupe/transport/kafka/session"
 )
@@ -32,6 +34,11 @@ const (
 // the latest of these clients. Counting takes a lock once a second for each connection and topic.
 // The zero value is ready.
 type Traffic struct {
+	// Ledger also gets the counts, by topic and by user; nil: there is none.
+	Ledger *usage.Traffic
+	// uncompressed counts the bytes that producers have sent without compression.
+	uncompressed atomic.Int64
+
 	mu     sync.Mutex
 	topics map[message.TopicID]*topicTraffic
 	// clients is the number of clients of all topics.
@@ -62,6 +69,8 @@ type notedUse struct {
 	at      time.Time
 	// name is the topic's name at that time.
 	name string
+	// ofTopic and ofUser are nil without a ledger.
+	ofTopic, ofUser *usage.Flow
 }
 
 // countTraffic counts records that the request has written or fetched.
@@ -82,11 +91,19 @@ func (r *Request) countTraffic(id message.PartitionID, writes bool, records int6
 		if t := r.Image.StoredTopic(id.Topic); t != nil {
 			noted.name = t.Name
 		}
+		if ledger := k.opts.Traffic.Ledger; ledger != nil {
+			noted.ofTopic = ledger.Topics.Of(cmp.Or(noted.name, usage.Other))
+			noted.ofUser = ledger.OfUser(k.principal)
+		}
 		k.topicUses[use] = noted
 	}
-	direction := 1
+	direction := usage.Out
 	if use.writes {
-		direction = 0
+		direction = usage.In
+	}
+	if noted.ofTopic != nil {
+		noted.ofTopic.Add(direction, int64(bytes), records)
+		noted.ofUser.Add(direction, int64(bytes), records)
 	}
 	noted.traffic.totals[direction].Add(int64(bytes))
 	noted.traffic.totals[2+direction].Add(records)
@@ -105,9 +122,10 @@ func (k *connection) hasWrittenByOtherName(t *image.Topic) bool {
 }
 
 // countFetched counts the records of a partition in a response, from the wanted offset on.
-func (r *Request) countFetched(p *session.Partition) {
+func (f *fetch) countFetched(p *session.Partition) {
 	if s := &p.Result.Slice; s.Bytes > 0 {
-		r.countTraffic(p.Metadata.ID, false, max(s.Next-max(s.First, p.Offset), 0), s.Bytes)
+		f.r.countTraffic(p.Metadata.ID, false, max(s.Next-max(s.First, p.Offset), 0), s.Bytes)
+		f.r.conn.opts.Traffic.countCause(f.cause, s.Bytes)
 	}
 }
 

@@ -56,6 +56,7 @@ func (p *peer) sendBulkFrame(frame *link.FrameBuffers) bool {
 	frame.Release()
 	if err == nil {
 		p.mesh.counts.sent(size)
+		p.mesh.counts.sentBulk(p.node, size)
 		return true
 	}
 	p.updateLink(func(k *link.Link) {

@@ -3,6 +3,8 @@ package mesh
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,6 +23,29 @@ type Counts struct {
 type counts struct {
 	framesIn, framesOut, bytesIn, bytesOut, resets atomic.Uint64
 	refused, unreachable, unreadable               logLimit
+
+	// mu guards bulkTo, which has the bytes of bulk connections since TakeBulkBytes.
+	mu     sync.Mutex
+	bulkTo map[message.NodeID]int64
+}
+
+func (c *counts) sentBulk(to message.NodeID, bytes int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.bulkTo == nil {
+		c.bulkTo = map[message.NodeID]int64{}
+	}
+	c.bulkTo[to] += int64(bytes)
+}
+
+// TakeBulkBytes returns what the bulk connections have carried to each node since the last call.
+func (m *Mesh) TakeBulkBytes() map[message.NodeID]int64 {
+	c := &m.counts
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	taken := maps.Clone(c.bulkTo)
+	clear(c.bulkTo)
+	return taken
 }
 
 func (c *counts) sent(bytes int) {

@@ -182,6 +182,7 @@ func (g *gate) filterInput(read []byte) error {
 	size, number := g.session.Receiving()
 	missing := g.session.Unfinished()
 	principal, published := g.who.Principal, g.session.TakePublished()
+	g.countTraffic()
 	g.unlockSession()
 	if g.large != nil {
 		g.continuePayload(len(read), missing, number)
@@ -231,6 +232,7 @@ func (g *gate) Write(p []byte) (n int, err error) {
 	}
 	g.lockSession()
 	g.output, err = g.session.ToClient(g.output, p)
+	g.countTraffic()
 	g.unlockSession()
 	if err == nil && (!knownServer || len(g.output) >= outputBytes) {
 		err = g.flush()

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/transport/audit"
 	"github.com/troupe-broker/troupe/transport/nats/rights"
@@ -32,6 +33,8 @@ type Security struct {
 	Watch func(c *tls.Conn, end func()) (stop func())
 	// Policy decides what clients may do. nil: everything.
 	Policy *access.Policy
+	// Traffic counts the messages of each user; nil: they are not counted.
+	Traffic *usage.Traffic
 	// PrivateInboxes lets a client subscribe only to the inboxes that begin with _INBOX. and its user
 	// name.
 	PrivateInboxes bool

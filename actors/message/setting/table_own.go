@@ -134,6 +134,9 @@ var brokerOwn = []Setting{
 		Doc: "Whether /debug/pprof is served at http.listener, with Go's CPU and memory profiles."},
 	{Name: "http.partition.metrics", Type: Boolean, Default: "true", TroupeOnly: true,
 		Doc: "Whether /metrics has series for each partition. With tens of thousands of partitions, they are nearly all of the response."},
+	{Name: "http.usage.metrics.max", Type: Int, Default: "2000", Min: 0, MinSet: true, TroupeOnly: true,
+		Doc: "Number of topics, and of users, whose bytes and records a node counts by name. Further ones share " +
+			"the name (other)."},
 	{Name: "otel.endpoint", Type: String, Default: "", TroupeOnly: true,
 		Doc: "URL to which OpenTelemetry traces are sent over OTLP/HTTP, for example http://localhost:4318. Empty records no traces."},
 	{Name: "otel.sample.ratio", Type: Double, Default: "0.01", Min: 0, MinSet: true, Max: 1, MaxSet: true, TroupeOnly: true,

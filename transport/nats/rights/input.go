@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
@@ -136,6 +137,7 @@ func (s *Session) publish(dst []byte, fields [][]byte) []byte {
 	s.in.expect(e.size, true)
 	if to := fields[1]; to[0] != '$' || !isRequest(string(to)) || bytes.HasPrefix(to, []byte(restorePrefix)) {
 		s.published += len(to) + e.size
+		s.traffic[usage.In].add(e)
 	}
 	if s.client == nil {
 		if bytes.HasPrefix(fields[1], []byte(streamPrefix)) {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"strings"
+
+	"github.com/troupe-broker/troupe/actors/message/usage"
 )
 
 // ToClient appends to dst what the client gets for bytes of the server. After an error, the
@@ -37,6 +39,7 @@ func (s *Session) ToClient(dst, src []byte) ([]byte, error) {
 				line := appendLine(nil, fields...)
 				s.advisory = &heldMessage{bytes: line, body: len(line) + e.header}
 			} else if passed {
+				s.traffic[usage.Out].add(e)
 				dst = appendLine(dst, fields...)
 			}
 		case "PONG":

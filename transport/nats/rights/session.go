@@ -38,6 +38,8 @@ type Session struct {
 	checked *Rules
 	// exposures counts the changes of the rules that have taken hidden subjects from their stream.
 	exposures int
+	// traffic has the messages since TakeTraffic.
+	traffic [2]Traffic
 	// published is the size of the messages that the client has begun since TakePublished.
 	published int
 }
@@ -127,6 +129,22 @@ func (s *Session) TakePublished() int {
 	bytes := s.published
 	s.published = 0
 	return bytes
+}
+
+// Traffic is a number of messages, with the bytes of their headers and payloads.
+type Traffic struct{ Messages, Bytes int64 }
+
+func (t *Traffic) add(e envelope) {
+	t.Messages++
+	t.Bytes += int64(e.size)
+}
+
+// TakeTraffic returns the messages from and to the client since the last call. The first
+// leaves out the same as TakePublished.
+func (s *Session) TakeTraffic() [2]Traffic {
+	taken := s.traffic
+	s.traffic = [2]Traffic{}
+	return taken
 }
 
 // Receiving returns the size of the payload that the client is sending, 0 if it is sending none.

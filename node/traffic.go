@@ -1,0 +1,35 @@
+package node
+
+import (
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message/usage"
+	"github.com/troupe-broker/troupe/transport/nats"
+)
+
+// rackTraffic returns the ledger if the node has a rack, and otherwise nil.
+func (n *Node) rackTraffic() *usage.Traffic {
+	if n.config.Layers().Text("broker.rack") == "" {
+		return nil
+	}
+	return n.usage.Traffic
+}
+
+// trafficPoller returns the function that passes to the ledger what is counted elsewhere. Only one
+// goroutine calls it.
+func (n *Node) trafficPoller() func(*image.Image) {
+	var natsOutput nats.Traffic
+	return func(img *image.Image) {
+		if n.nats != nil {
+			natsOutput = n.nats.CountOpenOutput(natsOutput)
+		}
+		if n.mesh == nil {
+			return
+		}
+		self := img.Broker(n.config.ID)
+		for id, bytes := range n.mesh.TakeBulkBytes() {
+			if peer := img.Broker(id); self != nil && peer != nil && peer.Rack != self.Rack {
+				n.usage.Traffic.Racks[usage.Replication].Add(bytes)
+			}
+		}
+	}
+}
