@@ -130,7 +130,8 @@ func trafficTable(out io.Writer, outages []admin.Outage) error {
 	return table(out, "LOSS NODE IN IN-AFTER OUT OUT-AFTER", func(row func(...any)) {
 		for _, o := range outages {
 			for _, t := range o.Traffic {
-				row(o.Cause(), t.Node, text.Bytes(t.In), text.Bytes(t.InAfter), text.Bytes(t.Out), text.Bytes(t.OutAfter))
+				row(o.Cause(), t.Node, text.Bytes(t.In), text.Bytes(t.InAfter),
+					text.Bytes(t.Out), text.Bytes(t.OutAfter))
 			}
 		}
 	})

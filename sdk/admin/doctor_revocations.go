@@ -84,8 +84,8 @@ func (f *clusterFacts) adviseOnUnsignedTokens() []Finding {
 		Summary: "Other machines can log in as anybody, with OAuth tokens that have no signature.",
 		Remedy:  "Set sasl.oauthbearer.jwks.endpoint.url and restart the nodes: see docs/operate/security.md."}
 	for _, v := range f.reports() {
-		at := slices.IndexFunc(v.Ports, func(p vitals.Port) bool { return p.Tokens == vitals.UnsignedTokens && !p.Local })
-		if at >= 0 {
+		isOpen := func(p vitals.Port) bool { return p.Tokens == vitals.UnsignedTokens && !p.Local }
+		if at := slices.IndexFunc(v.Ports, isOpen); at >= 0 {
 			found.Nodes = append(found.Nodes, v.ID)
 			found.Evidence = append(found.Evidence, fmt.Sprintf("Node %d takes them at %s.", v.ID, v.Ports[at].Address))
 		}

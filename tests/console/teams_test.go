@@ -181,8 +181,8 @@ func expectNoHint(c *portClient, other string) {
 		for _, suffix := range []string{".orders", ".billing", ".orders-key", ".jobs", ".writer"} {
 			ask := func(team string) string {
 				name := team + suffix
-				status, page := c.send(path+"?"+url.Values{"name": {name}, "topic": {name}, "group": {name}, "id": {name},
-					"subject": {name}, "partition": {"0"}, "offset": {"0"}}.Encode(), "")
+				status, page := c.send(path+"?"+url.Values{"name": {name}, "topic": {name}, "group": {name},
+					"id": {name}, "subject": {name}, "partition": {"0"}, "offset": {"0"}}.Encode(), "")
 				return fmt.Sprint(status, strings.Contains(page, "owner"), strings.Count(page, team))
 			}
 			if kind != console.Session && ask(other) != ask("absent") {
@@ -221,7 +221,8 @@ func TestPeopleKeepTheirSessionsOnlyWhileTheProviderRefreshesThem(t *testing.T) 
 	if seen, err := io.ReadAll(tail.Body); err != nil || !strings.Contains(string(seen), "after-two-tokens") {
 		t.Errorf("the tail ends with %v after %s", err, seen)
 	}
-	if _, page := c.send("/topics", ""); strings.Contains(page, "zebra.orders") || !strings.Contains(page, "walrus.orders") {
+	_, page := c.send("/topics", "")
+	if strings.Contains(page, "zebra.orders") || !strings.Contains(page, "walrus.orders") {
 		t.Errorf("after a change of teams: %s", page)
 	}
 	c.expect(http.StatusForbidden, "role editor", "/create-topic", "")

@@ -62,7 +62,7 @@ func servedMetrics(t *testing.T) []string {
 	own := filepath.Join(certificates, "127.0.0.1.pem")
 	b := broker.New(t, t.TempDir(), "--nats", ports[0], "--cluster", ports[1], "--set", "group.initial.rebalance.delay.ms=0",
 		"--set", "cluster.tls.certificate="+own, "--set", "cluster.tls.key="+own, "--set", "cluster.tls.authority="+certificates+"/ca.pem",
-		"--set", "remote.storage.url=file://"+t.TempDir())
+		"--set", "remote.storage.url=file://"+t.TempDir(), "--set", "broker.rack=a")
 	b.Start()
 	output(t, broker.Command(t, "topic", "create", "archive", "--config", "remote.storage.enable=true", "-b", b.Addr))
 	output(t, broker.Command(t, "backup", "create", t.TempDir(), "-b", b.Addr))

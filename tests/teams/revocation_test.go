@@ -171,7 +171,7 @@ func TestAMirrorsLoginIsEncrypted(t *testing.T) {
 		t.Errorf("%s has the password", path)
 	}
 	n.restart("mirror.login.old.key=")
-	n.troupe("mirror delete main --yes --delete-topics")
+	n.troupe("mirror delete main --yes --with-topics")
 }
 
 func TestAnUpgradedClusterKeepsItsBehaviorAndGetsAdvice(t *testing.T) {
@@ -185,7 +185,8 @@ func TestAnUpgradedClusterKeepsItsBehaviorAndGetsAdvice(t *testing.T) {
 	if !w.isOpen() || findInFiles(t, n.Data, sourcePassword) == "" {
 		t.Error("the upgrade has changed a default")
 	}
-	findings, advice, _ := strings.Cut(n.run("", "doctor", "--json", "--command-config", file(t, rootProperties)), `"advice"`)
+	diagnosis := n.run("", "doctor", "--json", "--command-config", file(t, rootProperties))
+	findings, advice, _ := strings.Cut(diagnosis, `"advice"`)
 	for _, kind := range []string{"old-passwords-stay", "mirror-logins-in-clear", "unsigned-tokens"} {
 		expect(t, findings, "!"+kind)
 		expect(t, advice+" ", kind)

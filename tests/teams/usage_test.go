@@ -38,17 +38,23 @@ func metric(t *testing.T, pattern string, nodes ...*broker.Broker) (sum int64) {
 	return sum
 }
 
-// batches is a client's own count of the bytes of its batches.
+// batches is a consumer's own count of the bytes of its batches. franz-go's hook for produced
+// batches misses some, so what was written is known from reading it.
 type batches struct{ bytes atomic.Int64 }
 
 const batchHeader = 61
 
-func (b *batches) OnProduceBatchWritten(_ kgo.BrokerMetadata, _ string, _ int32, m kgo.ProduceBatchMetrics) {
+func (b *batches) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, m kgo.FetchBatchMetrics) {
 	b.bytes.Add(int64(m.CompressedBytes + batchHeader))
 }
 
-func (b *batches) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, m kgo.FetchBatchMetrics) {
-	b.bytes.Add(int64(m.CompressedBytes + batchHeader))
+// produced counts the bytes of a client's Produce requests.
+type produced struct{ bytes atomic.Int64 }
+
+func (p *produced) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, bytes int, _, _ time.Duration, _ error) {
+	if key == 0 {
+		p.bytes.Add(int64(bytes))
+	}
 }
 
 func write(t *testing.T, client *kgo.Client, topic string, count int, value func(i int) string) {
@@ -87,28 +93,31 @@ func TestMetricsAgreeWithKafkaClients(t *testing.T) {
 	n := start(t, "allow.everyone.if.no.acl.found=true", "http.usage.metrics.max=4")
 	n.troupe("topic create orders --partitions 3")
 	n.troupe("queue create jobs")
-	var plain, packed, fetched, jobs, worked batches
-	write(t, n.NewClient(t, byToken(n.Token("ann")), kgo.WithHooks(&plain),
-		kgo.ProducerBatchCompression(kgo.NoCompression())), "orders", 3000, text)
-	write(t, n.NewClient(t, byToken(n.Token(odd)), kgo.WithHooks(&packed),
-		kgo.ProducerBatchCompression(kgo.ZstdCompression())), "orders", 2000, text)
-	read(t, n.NewClient(t, byToken(n.Token("bob")), kgo.WithHooks(&fetched), kgo.ConsumeTopics("orders")), 5000)
-	write(t, n.NewClient(t, byToken(n.Token("bob")), kgo.WithHooks(&jobs)), "jobs", 100, text)
-	read(t, n.NewClient(t, byToken(n.Token("worker")), kgo.WithHooks(&worked), kgo.ShareGroup("jobs"),
-		kgo.ConsumeTopics("jobs")), 100)
-	n.expectCounts("topic", "orders", "in", plain.bytes.Load()+packed.bytes.Load(), 5000)
-	n.expectCounts("topic", "orders", "out", fetched.bytes.Load(), 5000)
-	n.expectCounts("topic", "jobs", "out", jobs.bytes.Load(), 100)
-	n.expectCounts("user", "ann", "in", plain.bytes.Load(), 3000)
-	n.expectCounts("user", odd, "in", packed.bytes.Load(), 2000)
-	n.expectCounts("user", "bob", "out", fetched.bytes.Load(), 5000)
+	as := func(user string, options ...kgo.Opt) *kgo.Client {
+		return n.NewClient(t, append(options, byToken(n.Token(user)))...)
+	}
+	var sent produced
+	var orders, jobs batches
+	write(t, as("ann", kgo.WithHooks(&sent), kgo.ProducerBatchCompression(kgo.NoCompression())), "orders", 5000, text)
+	write(t, as(odd, kgo.ProducerBatchCompression(kgo.ZstdCompression())), "jobs", 100, text)
+	read(t, as("bob", kgo.WithHooks(&orders), kgo.ConsumeTopics("orders")), 5000)
+	read(t, as("bob", kgo.WithHooks(&jobs), kgo.ConsumeTopics("jobs")), 100)
+	read(t, as("worker", kgo.ShareGroup("jobs"), kgo.ConsumeTopics("jobs")), 100)
+	if sent.bytes.Load() < orders.bytes.Load() {
+		t.Errorf("%d bytes were sent, and %d received", sent.bytes.Load(), orders.bytes.Load())
+	}
+	n.expectCounts("topic", "orders", "in", orders.bytes.Load(), 5000)
+	n.expectCounts("topic", "orders", "out", orders.bytes.Load(), 5000)
+	n.expectCounts("topic", "jobs", "out", 2*jobs.bytes.Load(), 200)
+	n.expectCounts("user", "ann", "in", orders.bytes.Load(), 5000)
+	n.expectCounts("user", odd, "in", jobs.bytes.Load(), 100)
+	n.expectCounts("user", "bob", "out", orders.bytes.Load()+jobs.bytes.Load(), 5100)
 	n.expectCounts("user", "worker", "out", jobs.bytes.Load(), 100)
 
-	var further batches
-	for _, user := range []string{"fifth", "sixth"} {
-		write(t, n.NewClient(t, byToken(n.Token(user)), kgo.WithHooks(&further)), "orders", 1, text)
-	}
-	n.expectCounts("user", "(other)", "in", further.bytes.Load(), 2)
+	write(t, as("fifth"), "orders", 1, text)
+	write(t, as("sixth"), "orders", 1, text)
+	further := metric(t, `topic_bytes_total{direction="in",topic="orders"`, n.Broker) - orders.bytes.Load()
+	n.expectCounts("user", "(other)", "in", further, 2)
 	n.troupe("topic delete orders")
 	n.expectCounts("topic", "orders", "in", 0, 0)
 }
@@ -159,21 +168,23 @@ func TestTrafficBetweenRacksHasItsCausesAndIsForecast(t *testing.T) {
 	client := c.NewClient(t)
 	_, err := kadm.NewClient(client).CreateTopic(t.Context(), 3, 3, nil, "orders")
 	must(t, err)
-	var written batches
-	producer := c.NewClient(t, kgo.WithHooks(&written), kgo.ProducerBatchCompression(kgo.NoCompression()),
+	producer := c.NewClient(t, kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	const count = 60_000
 	write(t, producer, "orders", count, text)
-	for _, rack := range []string{"a", "", "", "", "", "", "elsewhere"} {
-		consumer := c.NewClient(t, kgo.Rack(rack), kgo.ConsumeTopics("orders"))
+	var written *batches
+	for _, rack := range []string{"a", "", "", "", "", "", "", "elsewhere"} {
+		written = &batches{}
+		consumer := c.NewClient(t, kgo.Rack(rack), kgo.WithHooks(written), kgo.ConsumeTopics("orders"))
 		read(t, consumer, count)
 		consumer.Close()
 	}
 	for series, times := range map[string]float64{`cross_rack_bytes_total{cause="replication"`: 2,
-		`cross_rack_bytes_total{cause="fetch"`: 1, `unknown_rack_bytes_total{cause="fetch"`: 5,
+		`cross_rack_bytes_total{cause="fetch"`: 1, `unknown_rack_bytes_total{cause="fetch"`: 6,
 		`unknown_rack_bytes_total{cause="produce"`: 1, `topic_bytes_total{direction="in"`: 1} {
 		wait.NoError(t, patience, func() error {
-			if got := float64(metric(t, series, c.Nodes...)) / float64(written.bytes.Load()); math.Abs(got/times-1) > 0.02 {
+			got := float64(metric(t, series, c.Nodes...)) / float64(written.bytes.Load())
+			if math.Abs(got/times-1) > 0.02 {
 				return fmt.Errorf("%s is %.3f times what was written, want %v", series, got, times)
 			}
 			return nil
@@ -184,7 +195,6 @@ func TestTrafficBetweenRacksHasItsCausesAndIsForecast(t *testing.T) {
 		out := n.run("", "doctor")
 		return strings.Contains(out, "Compression would save") && strings.Contains(out, "from followers would save")
 	})
-	t.Log(n.run("", "doctor"), n.run("", "cluster", "what-if"))
 	expect(t, n.run("", "cluster", "what-if", "--rack", "a"), "IN-AFTER")
 
 	var forecast admin.Forecast

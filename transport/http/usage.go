@@ -118,6 +118,7 @@ func (c RackCollector) Collect(to chan<- prometheus.Metric) {
 		return
 	}
 	for cause, s := range rackSeries {
-		to <- prometheus.MustNewConstMetric(s.desc, prometheus.CounterValue, float64(traffic.Racks[cause].Load()), s.cause)
+		bytes := float64(traffic.Racks[cause].Load())
+		to <- prometheus.MustNewConstMetric(s.desc, prometheus.CounterValue, bytes, s.cause)
 	}
 }

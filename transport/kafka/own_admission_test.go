@@ -29,6 +29,7 @@ type ownCase struct {
 var ownCases = []ownCase{
 	{10100, "Report", `{"report":true}`, "describe", 1},
 	{10100, "Node", `{"node":true}`, "describe", 1},
+	{10100, "Users", `{"users":true}`, "describe", 1},
 	{10100, "Sizes", `{"sizes":true}`, "describe", 1},
 	{10100, "Tiers", `{"tiers":true}`, "describe", 1},
 	{10100, "Topic", `{"topic":"t"}`, "topic", 1},

@@ -9,8 +9,8 @@ import (
 
 func TestFurtherNamesShareOneFlowUntilThereIsRoom(t *testing.T) {
 	traffic := NewTraffic(2)
-	for _, user := range []string{"User:" + Other, "User:a\xff", "User:a\xfe", "User:" + strings.Repeat("b", 200), "User:c"} {
-		traffic.OfUser(user).Add(In, 10, 1)
+	for _, user := range []string{Other, "a\xff", "a\xfe", strings.Repeat("b", 200), "c"} {
+		traffic.OfUser("User:"+user).Add(In, 10, 1)
 	}
 	all := traffic.Users.All()
 	names := slices.Sorted(maps.Keys(all))
@@ -19,7 +19,8 @@ func TestFurtherNamesShareOneFlowUntilThereIsRoom(t *testing.T) {
 	}
 	traffic.Users.Forget(func(name string) bool { return name == "a?" })
 	traffic.OfUser("User:c").Add(Out, 5, 1)
-	if all = traffic.Users.All(); all["c"].Bytes[Out].Load() != 5 || all[Other].Bytes[In].Load() != 20 {
+	all = traffic.Users.All()
+	if all["c"].Bytes[Out].Load() != 5 || all[Other].Bytes[In].Load() != 20 {
 		t.Errorf("after one is forgotten: %v", all)
 	}
 	if n := testing.AllocsPerRun(100, func() { traffic.OfUser("User:c").Add(In, 1, 1) }); n > 0 {

@@ -16,7 +16,8 @@ const usageIcon = "M5 20v-7M12 20V4M19 20v-11"
 
 // UsageSection returns the page with the traffic of topics, users and racks.
 func UsageSection() web.Section {
-	return web.Section{Title: "Usage", Path: "usage", Icon: usageIcon, Pages: map[string]web.PageFunc{"usage": usagePage}}
+	return web.Section{Title: "Usage", Path: "usage", Icon: usageIcon,
+		Pages: map[string]web.PageFunc{"usage": usagePage}}
 }
 
 func usagePage(r *web.Request) (*web.Page, error) {
@@ -96,7 +97,8 @@ func rackUsage(r *web.Request, t vitals.RackTraffic) *web.Table {
 	}
 	const measured, estimated = "measured", "estimated, for clients that are spread evenly"
 	return web.NewTable(r, "racks", []cause{
-		{"Replication", measured, t.Replication}, {"Consumers with another client.rack", measured, t.FetchFromOtherRack},
+		{"Replication", measured, t.Replication},
+		{"Consumers with another client.rack", measured, t.FetchFromOtherRack},
 		{"Consumers without client.rack", estimated, t.FetchWithoutRack}, {"Queue workers", estimated, t.QueueFetch},
 		{"Producers", estimated, t.Produce},
 	}, []web.Column[cause]{

@@ -56,7 +56,9 @@ func (p *Provider) Begin(ctx context.Context, next string, now time.Time) (Attem
 }
 
 // Finish checks the query with which the provider has sent a browser back, and returns the login.
-func (p *Provider) Finish(ctx context.Context, ticket string, response url.Values) (grant *Grant, next string, err error) {
+func (p *Provider) Finish(ctx context.Context, ticket string, response url.Values) (
+	grant *Grant, next string, err error,
+) {
 	attempt, _ := url.ParseQuery(ticket) // a damaged one fits no state
 	began, _ := strconv.ParseInt(attempt.Get("began"), 10, 64)
 	switch {

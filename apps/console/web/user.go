@@ -18,7 +18,7 @@ import (
 type User struct {
 	// Principal is like "User:alice". State between requests is kept by principal.
 	Principal string
-	// KafkaPrincipal is that of the clients. After single sign-on it can be the service user's.
+	// KafkaPrincipal is whom brokers see. After single sign-on it can be the service user's.
 	KafkaPrincipal string
 	// Name and Role are for the frame. Role is empty without single sign-on.
 	Name, Role string
