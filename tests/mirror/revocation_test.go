@@ -35,7 +35,8 @@ func (r *region) awaitStored(text string, isStored bool) {
 func TestAReplacedOrDeletedPasswordLeavesAllFiles(t *testing.T) {
 	t.Parallel()
 	const first, second = "the-first-password", "the-second-password"
-	east, west := newSecureRegion(t), newRegion(t, 3, "disk.reserve.bytes=1048576")
+	east, west := newSecureRegion(t), newRegion(t, 3, "disk.reserve.bytes=1048576",
+		"mirror.login.encryption.enable=false")
 	east.fill("orders", 1)
 	east.allowCopying()
 	west.mirror(east.addUser("copier", first))
