@@ -114,9 +114,10 @@ func TestMetricsAgreeWithKafkaClients(t *testing.T) {
 	n.expectCounts("user", "bob", "out", orders.bytes.Load()+jobs.bytes.Load(), 5100)
 	n.expectCounts("user", "worker", "out", jobs.bytes.Load(), 100)
 
+	before := orders.bytes.Load() // bob goes on reading
 	write(t, as("fifth"), "orders", 1, text)
 	write(t, as("sixth"), "orders", 1, text)
-	further := metric(t, `topic_bytes_total{direction="in",topic="orders"`, n.Broker) - orders.bytes.Load()
+	further := metric(t, `topic_bytes_total{direction="in",topic="orders"`, n.Broker) - before
 	n.expectCounts("user", "(other)", "in", further, 2)
 	n.troupe("topic delete orders")
 	n.expectCounts("topic", "orders", "in", 0, 0)
@@ -168,7 +169,8 @@ func TestTrafficBetweenRacksHasItsCausesAndIsForecast(t *testing.T) {
 	client := c.NewClient(t)
 	_, err := kadm.NewClient(client).CreateTopic(t.Context(), 3, 3, nil, "orders")
 	must(t, err)
-	producer := c.NewClient(t, kgo.ProducerBatchCompression(kgo.NoCompression()),
+	var sent produced
+	producer := c.NewClient(t, kgo.WithHooks(&sent), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	const count = 60_000
 	write(t, producer, "orders", count, text)
@@ -179,9 +181,16 @@ func TestTrafficBetweenRacksHasItsCausesAndIsForecast(t *testing.T) {
 		read(t, consumer, count)
 		consumer.Close()
 	}
+	// A batch that a slow machine has made the producer send again counts again.
+	for _, series := range []string{`unknown_rack_bytes_total{cause="produce"`, `topic_bytes_total{direction="in"`} {
+		got := metric(t, series, c.Nodes...)
+		t.Logf("%s: %d; %d are stored, and %d were sent", series, got, written.bytes.Load(), sent.bytes.Load())
+		if got < written.bytes.Load() || got > sent.bytes.Load() {
+			t.Fail()
+		}
+	}
 	for series, times := range map[string]float64{`cross_rack_bytes_total{cause="replication"`: 2,
-		`cross_rack_bytes_total{cause="fetch"`: 1, `unknown_rack_bytes_total{cause="fetch"`: 6,
-		`unknown_rack_bytes_total{cause="produce"`: 1, `topic_bytes_total{direction="in"`: 1} {
+		`cross_rack_bytes_total{cause="fetch"`: 1, `unknown_rack_bytes_total{cause="fetch"`: 6} {
 		wait.NoError(t, patience, func() error {
 			got := float64(metric(t, series, c.Nodes...)) / float64(written.bytes.Load())
 			if math.Abs(got/times-1) > 0.02 {
