@@ -20,7 +20,7 @@ func TestDeletingAUserEndsItsAccess(t *testing.T) {
 		"listener.name.sasl_plaintext.sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN",
 		"listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config="+scramAdmin,
 		`listener.name.sasl_plaintext.plain.sasl.jaas.config=PlainLoginModule required user_anna="listed";`,
-		"delegation.token.secret.key=shared")
+		"delegation.token.secret.key=shared", "changed.password.disconnect.enable=false")
 	client := must[*kgo.Client](t)(kgo.NewClient(kgo.SeedBrokers(n.Kafka()),
 		kgo.SASL(scram.Auth{User: "admin", Pass: "first"}.AsSha512Mechanism())))
 	defer client.Close()

@@ -33,7 +33,7 @@ func TestWildcardsMatchNobodyAndRefusalsNameNobodyElse(t *testing.T) {
 	f, err := parseRoles("login.test", `{viewer: {groups: ["*"], users: ["*@corp.example"]},
   editor: {groups: [secret], users: [secret@corp.example], domains: [secret.example]}}`)
 	ann := &sso.Person{Subject: "17", Email: "ann@corp.example", Domain: "corp.example", Groups: []string{"sales"}}
-	if err != nil || f.Roles.Of(ann) != NoRole || len(f.Warnings()) != 2 {
+	if err != nil || f.Roles.Of(ann) != NoRole || strings.Count(fmt.Sprint(f.Warnings()), "matches nobody") != 2 {
 		t.Fatal(err, f.Warnings())
 	}
 	got := fmt.Sprint(Misses(ann, f.Roles, f.Roles))
