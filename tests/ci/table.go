@@ -268,6 +268,7 @@ func connectorJobs() []*job {
 		group(job{name: "sync", packages: "tests/sync", watches: "apps/connect/tables/tablesync "},
 			job{name: "seeds", run: "TestSeedsEndEqual", watches: capture + "apps/connect/connectors/mysql apps/connect/connectors/postgres"},
 			job{name: "surrounded", run: "SurroundedSeeds", watches: capture + "apps/connect/tables/tablecli"},
+			job{name: "blocks", run: "KillsInTheFirstCopy|TestBlocks", watches: capture + sink},
 			job{name: "plain", run: "SeedsWithoutTheSync", watches: capture},
 			job{name: "targets-mysql", run: "TestTargetsMySQL", watches: sink},
 			job{name: "targets", run: "TestTargets", watches: sink},

@@ -95,6 +95,9 @@ func (m *MySQL) create(flags []string) {
 // Address returns HOST:PORT.
 func (m *MySQL) Address() string { return "127.0.0.1:" + m.Port }
 
+// PID returns the server's process.
+func (m *MySQL) PID() int { return m.process.Process.Pid }
+
 // Start starts the server again, and waits until it has recovered.
 func (m *MySQL) Start() {
 	m.t.Helper()

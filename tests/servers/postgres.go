@@ -107,6 +107,17 @@ func (p *Postgres) run(program string, args ...string) error {
 	return nil
 }
 
+// PID returns the process of which all others of the server are children.
+func (p *Postgres) PID() int {
+	p.t.Helper()
+	file, err := os.ReadFile(filepath.Join(p.dir, "postmaster.pid"))
+	must(p.t, err)
+	var pid int
+	_, err = fmt.Sscan(string(file), &pid)
+	must(p.t, err)
+	return pid
+}
+
 // Start starts the server again, and waits until it has recovered.
 func (p *Postgres) Start() {
 	p.t.Helper()

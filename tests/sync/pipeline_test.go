@@ -110,7 +110,10 @@ type pipeline struct {
 }
 
 func newPipeline(t *testing.T, source *database, targets ...*database) *pipeline {
-	brokers := strings.Join(embed.Start(t).Addrs(), ",")
+	return newPipelineAt(t, strings.Join(embed.Start(t).Addrs(), ","), source, targets...)
+}
+
+func newPipelineAt(t *testing.T, brokers string, source *database, targets ...*database) *pipeline {
 	var sinks [][]string
 	for _, d := range targets {
 		sinks = append(sinks, sinkSettings(d))

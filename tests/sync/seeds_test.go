@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe-broker/troupe/apps/connect/tables/tablesync"
 )
 
 var (
@@ -58,11 +60,15 @@ func eachSeed(t *testing.T, test func(t *testing.T, create stage, script []strin
 }
 
 // TestSeedsEndEqual runs generated migrations with kills. All statements have worked without the
-// sync, so any that fails here does so because of it.
+// sync, so any that fails here does so because of it. Even seeds have blocks instead of events.
 func TestSeedsEndEqual(t *testing.T) {
 	eachSeed(t, func(t *testing.T, create stage, script []string) {
+		hasBlocks := strings.ContainsAny(t.Name()[len(t.Name())-1:], "02468")
 		checkScript(t, script, func(t *testing.T) *pipeline {
 			source, targets := create(t)
+			if hasBlocks {
+				source.source = append(source.source, format(tablesync.Blocks))
+			}
 			return newPipeline(t, source, targets...)
 		})
 	})

@@ -54,23 +54,15 @@ func awaitOrder(t *testing.T, d *database, id int) {
 	})
 }
 
-// TestSpeedOfTheFirstCopy measures the commands sync and diff beside PostgreSQL's own clients.
-func TestSpeedOfTheFirstCopy(t *testing.T) {
+// TestSpeedOfDiff measures the command diff beside psql, which only reads both sides.
+func TestSpeedOfDiff(t *testing.T) {
 	sources, targets := startMeasuring(t)
 	for _, rows := range []int{*speedRows / 10, *speedRows} {
-		source, target, dumped := sources(t), targets(t), targets(t)
+		source, target := sources(t), targets(t)
 		source.run(t, createOrders+";"+fmt.Sprintf(fillOrders, 1, rows)+"; VACUUM ANALYZE orders")
-		shell := func(script string) *exec.Cmd { return exec.Command("sh", "-c", script, source.url, dumped.url) }
-		t.Log(rows, "rows, pg_dump:", measure(t, shell(`pg_dump "$0" | psql -Xq "$1"`)))
-
-		r := newCommand(t, "table", "sync", source.url, target.url, "--dir", t.TempDir())
-		began := time.Now()
-		r.start()
-		awaitOrder(t, target, rows)
-		took, process := time.Since(began), r.running
-		must(t, r.signal(os.Interrupt))
-		t.Log("sync:", usage(process, took))
-		t.Log("psql:", measure(t, shell(`for u in "$0" "$1"; do psql -XAt -c 'TABLE orders' "$u" >/dev/null; done`)))
+		measure(t, dumpCommand(source, target))
+		const read = `for u in "$0" "$1"; do psql -XAt -c 'TABLE orders' "$u" >/dev/null; done`
+		t.Log(rows, "rows, psql:", measure(t, exec.Command("sh", "-c", read, source.url, target.url)))
 		t.Log("diff:", measure(t, broker.Command(t, "table", "diff", source.url, target.url)))
 	}
 }

@@ -45,7 +45,7 @@ func (w *Worker) review(ctx context.Context, settings map[string]string) (p *pla
 // Warnings returns the settings of a stored connector that have no effect.
 func (w *Worker) Warnings(name string) Problems {
 	c, _ := w.configs.Get(name)
-	if p, err := w.env.Catalog.Plan(c.Settings); err == nil {
+	if p, err := w.env.Plan(c.Settings); err == nil {
 		return p.Warnings
 	}
 	return nil

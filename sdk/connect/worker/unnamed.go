@@ -22,7 +22,7 @@ func (f *Foreground) followUnnamed(ctx context.Context, settings map[string]stri
 	delete(content, "name")
 	last := offsets.LastName(content)
 	runsToo := slices.ContainsFunc(all, func(other map[string]string) bool { return other["name"] == last })
-	if runsToo {
+	if runsToo { // that includes an unchanged name
 		return nil, nil
 	}
 	if last != "" && !offsets.Origin(name).HasOffsets && offsets.Origin(last).HasOffsets {

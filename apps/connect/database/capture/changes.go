@@ -35,8 +35,8 @@ func (e *Events) AddChange(ctx context.Context, task *connect.SourceTask, t *Tab
 // the name of its table.
 func (e *Events) AddDelete(ctx context.Context, task *connect.SourceTask, t *Table, before []Cell,
 	source *connect.Struct) error {
-	e.Add(t, cdc.Delete, before, nil, source)
-	if !e.options.hasTombstones {
+	isInBlock := e.Add(t, cdc.Delete, before, nil, source) == nil
+	if isInBlock || !e.options.hasTombstones {
 		return nil
 	}
 	tombstone := e.Records[len(e.Records)-1]

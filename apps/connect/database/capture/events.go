@@ -23,6 +23,8 @@ const NullCell, UnchangedCell, TextCell = 'n', 'u', 't'
 // Places in an envelope.
 const envelopeSource, envelopeTransaction = 2, 3
 
+const sourceMillis = 3
+
 // Places in the field "source". Those of a database begin at SourceOwn.
 const SourceSnapshot, SourceDatabase, SourceSequence, SourceOwn = 4, 5, 6, 9
 
@@ -188,25 +190,31 @@ func (e *Events) decode(t *Table, s *connect.Schema, columns []int, row []Cell, 
 	return v
 }
 
-// Add appends an event, and returns its envelope. Either row can be nil. op is a string.
+// Add appends an event, and returns its envelope. Either row can be nil. op is a string. A sync can
+// put the change into a block instead, which has no envelope.
 func (e *Events) Add(t *Table, op any, before, after []Cell, source *connect.Struct) *connect.Struct {
+	row := after
+	if row == nil {
+		row = before
+	}
+	if e.sync.pack(t, op.(string), row, source) {
+		e.Marks = e.Marks[:0]
+		return nil
+	}
 	if e.now[0] == nil {
 		now := time.Now()
 		e.now = [3]any{now.UnixMilli(), now.UnixMicro(), now.UnixNano()}
 	}
 	s, envelope := t.shape, e.NewStruct(t.shape.envelope)
 	var key *connect.Struct
-	keyed := after
 	if before != nil {
 		envelope.Values[0] = e.decode(t, s.row, t.Fields, before, cdc.Before)
 	}
 	if after != nil {
 		envelope.Values[1] = e.decode(t, s.row, t.Fields, after, cdc.After)
-	} else {
-		keyed = before
 	}
-	if keyed != nil && t.Key != nil {
-		key = e.decode(t, s.key, t.Key, keyed, cdc.After)
+	if row != nil && t.Key != nil {
+		key = e.decode(t, s.key, t.Key, row, cdc.After)
 	}
 	if len(e.isNull) > 0 {
 		s = t.variant(e.isNull)

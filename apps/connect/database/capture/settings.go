@@ -64,6 +64,9 @@ func filterSettings() []connect.Setting {
 func snapshotSettings() []connect.Setting {
 	return []connect.Setting{
 		tablesync.Setting(),
+		{Name: tablesync.FormatSetting, Default: tablesync.Events,
+			Choices: []string{tablesync.Events, tablesync.Blocks, tablesync.Texts},
+			Doc:     "The records of a sync: Debezium's events, or quicker blocks of rows that only a sync's sink reads."},
 		{Name: pauseSetting, Kind: connect.Integer, Default: "15000", Max: 3_600_000,
 			Doc: "The longest wait for further migrations before a synced table is read again."},
 		{Name: "snapshot.include.collection.list", Doc: "Expressions for each SCHEMA.TABLE that snapshot.mode applies to."},

@@ -23,6 +23,8 @@ type Sync struct {
 	task    *connect.SourceTask
 	events  *Events
 	product tablesync.Product
+	// format is a value of [tablesync.FormatSetting].
+	format string
 	// tables has the tables by their topics.
 	tables map[string]*SyncedTable
 	// changed has the tables whose offsets the next batch needs.
@@ -53,6 +55,9 @@ type SyncedTable struct {
 	// shapeJSON is Shape as it is stored, or nil.
 	shapeJSON json.RawMessage
 	pace      pace
+	// block is the table's last record, while that is a block without a number.
+	block   *tablesync.BlockWriter
+	packing *packing
 }
 
 // TakesEvents reports whether the table's events reach its topic.
@@ -63,7 +68,7 @@ func (t *SyncedTable) TakesEvents() bool {
 // NewSync reads the tables from a task's offsets, and adds a notice about each to the events.
 func NewSync(task *connect.SourceTask, e *Events, product tablesync.Product) (*Sync, error) {
 	s := &Sync{task: task, events: e, product: product, tables: map[string]*SyncedTable{},
-		changed: map[*SyncedTable]bool{}}
+		changed: map[*SyncedTable]bool{}, format: chooseFormat(task, product)}
 	if err := cmp.Or(tablesync.CheckLevel(&task.Task), s.load()); err != nil {
 		return nil, err
 	}
@@ -245,6 +250,11 @@ func (s *Sync) number() {
 		}
 		if t.TakesEvents() {
 			t.Sequence++
+			if block, isBlock := r.Value.Value.(*tablesync.BlockWriter); isBlock {
+				t.Sequence += block.Changes() - 1
+				t.block = nil
+				block.Seal(&r)
+			}
 			r.Partition = partition
 			r.Headers = slices.Concat([]connect.Header{t.Header()}, r.Headers)
 		} else if t != nil {

@@ -21,7 +21,9 @@ type change struct {
 	isCaptured bool
 	// isPartial is set if another change of the same record follows.
 	isPartial bool
-	record    connect.Record
+	// record is the first of its block if from is set.
+	record *connect.Record
+	from   blockPlace
 }
 
 // Statement applies changes of one shape. Each key is there once, except in inserts and with

@@ -72,7 +72,7 @@ func (s *Sink) addChange(ctx context.Context, d *destination, record *connect.Re
 		s.reportCreated(d.name, record)
 	}
 	s.markInserted(record, sh, rows[0])
-	c := change{shape: sh, isUpdate: rows[0].Change.Op == cdc.Update && !rows[0].isPartial, record: *record}
+	c := change{shape: sh, isUpdate: rows[0].Change.Op == cdc.Update && !rows[0].isPartial, record: new(*record)}
 	c.isCreate = sh.Op == OpPatch && (rows[0].Change.MayBeNew() || s.options.TrustsTables)
 	d.hasEvents = d.hasEvents || rows[0].Change.IsEvent
 	c.isCaptured = rows[0].Change.IsEvent || rows[0].Change.IsFlattened() || (rows[0].isTombstone && d.hasEvents)

@@ -91,6 +91,8 @@ func settings() []connect.Setting {
 
 // Options are the settings in the form that the sink uses. An empty text is a setting not given.
 type Options struct {
+	// IsSync is set with table.sync.
+	IsSync   bool
 	dialect  *Dialect
 	behavior behavior
 	// server is nil if the URL is wrong.

@@ -263,14 +263,14 @@ func (s *Sink) bisect(ctx context.Context, changes []change, err error) error {
 func (s *Sink) refuse(ctx context.Context, c *change, reason error) error {
 	err := c.shape.Writer.ExplainOrder(reason)
 	if err == nil || s.options.RejectsRefused || (!c.isCaptured && c.shape.Op != OpDelete) {
-		return s.reject(ctx, &c.record, reason)
+		return s.reject(ctx, c.record, reason)
 	}
 	return errors.Join(fmt.Errorf("offset %d of %s: %w", c.record.Offset, c.record.From, err), s.commitApplied(ctx))
 }
 
 func (s *Sink) markApplied(changes []change) {
 	for i := range changes {
-		r := &changes[i].record
+		r := changes[i].record
 		if !changes[i].isPartial && (i == len(changes)-1 || changes[i+1].isPartial || changes[i+1].record.From != r.From) {
 			s.applied[r.From] = markAfter(r)
 		}

@@ -92,7 +92,8 @@ type syncTarget struct {
 	// ignoresCase is the result of [Copies.IgnoresCase].
 	ignoresCase bool
 	// row is reused for each record.
-	row Row
+	row   Row
+	watch watch
 }
 
 // OpenTarget connects to the database of a sink with table.sync. It changes nothing.
@@ -101,6 +102,7 @@ func (all Dialects) OpenTarget(ctx context.Context, t *connect.Task) (tablesync.
 	if err := errors.Join(err, checkSyncSettings(t.Config)); err != nil {
 		return nil, err
 	}
+	o.IsSync = true
 	db, err := o.server.Dial(ctx, o)
 	if err != nil {
 		return nil, err
@@ -200,7 +202,7 @@ func (s *syncTarget) Open(ctx context.Context, n tablesync.Name) (tablesync.Tabl
 		return nil, tablesync.State{}, tablesync.Refusal{Reason: err}
 	}
 	id := sha256.Sum256([]byte(name.String()))
-	c := &syncCopy{target: s, product: n.Product, name: name, id: fmt.Sprintf("%x", id[:10])}
+	c := &syncCopy{target: s, product: n.Product, name: name, id: fmt.Sprintf("%x", id[:10]), mayLackKey: true}
 	state, err := c.open(ctx)
 	if err != nil && s.sql.Classify(err) == Refused {
 		err = tablesync.Refusal{Reason: err}

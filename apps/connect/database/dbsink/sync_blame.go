@@ -37,16 +37,16 @@ func (w *syncRows) findRefused(ctx context.Context, changes []change) error {
 		return err
 	}
 	var r Row
-	c := &changes[last]
+	c, record := &changes[last], changes[last].event()
 	// A constraint between rows is the user's, and no column is to blame.
-	if c.shape.Writer.ExplainOrder(err) != nil || w.readEvent(&r, &c.record) != nil {
-		return tablesync.Refuse("%s: %v", tablesync.DescribeRow(&c.record), err)
+	if c.shape.Writer.ExplainOrder(err) != nil || w.readEvent(&r, record) != nil {
+		return tablesync.Refuse("%s: %v", tablesync.DescribeRow(record), err)
 	}
-	err = w.blameColumn(&c.record, &r, err, func(c change) error {
+	err = w.blameColumn(record, &r, err, func(c change) error {
 		_, err := w.rehearse(ctx, c)
 		return err
 	})
-	return fmt.Errorf("%s: %w", tablesync.DescribeRow(&c.record), err)
+	return fmt.Errorf("%s: %w", tablesync.DescribeRow(record), err)
 }
 
 // blameColumn finds the field for which a row is refused, by trying each alone.

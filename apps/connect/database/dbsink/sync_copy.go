@@ -34,6 +34,10 @@ type syncCopy struct {
 	rows *syncRows
 	// isRenamed is set if a generation was published, and a crash has kept that from its state.
 	isRenamed bool
+	// mayLackKey is cleared once the generation is known to have its key.
+	mayLackKey bool
+	// version is that of the published table before its last check, or empty.
+	version string
 }
 
 func (c *syncCopy) asidePrefix() string { return tablesync.OwnPrefix + c.id + "_" }
@@ -88,6 +92,9 @@ func (c *syncCopy) open(ctx context.Context) (none tablesync.State, err error) {
 	}
 	c.stored, err = c.target.loadState(ctx, c.id)
 	if err != nil {
+		return none, err
+	}
+	if err := c.noteVersion(ctx); err != nil {
 		return none, err
 	}
 	current, comment, err := c.describeLive(ctx)
@@ -166,7 +173,8 @@ func (c *syncCopy) createAside(ctx context.Context, state tablesync.State) (err 
 	if err != nil {
 		return err
 	}
-	if len(shape.Key) > 0 {
+	c.mayLackKey = c.defersKey(state)
+	if len(shape.Key) > 0 && !c.mayLackKey {
 		definitions = append(definitions, "PRIMARY KEY ("+JoinColumns(s.sql, shape.Key)+")")
 	}
 	return s.sql.Create(ctx, c.asideName(state.Generation), strings.Join(definitions, ", "),
@@ -209,8 +217,9 @@ func columnNames(shape *tablesync.Shape) (names []string) {
 // stays for the next call.
 func (c *syncCopy) dropAside(ctx context.Context, last int64) error {
 	sql := c.target.sql
+	pattern := strings.ReplaceAll(c.asidePrefix(), "_", "!_") + "%" // a fixed beginning can use an index
 	rows, err := sql.Query(ctx, "SELECT table_name FROM information_schema.tables WHERE table_schema = "+
-		sql.Literal(c.name.Schema)+" AND table_name LIKE '"+c.asidePrefix()+"%'")
+		sql.Literal(c.name.Schema)+" AND table_name LIKE '"+pattern+"' ESCAPE '!'")
 	for _, row := range rows {
 		number, _, _ := strings.Cut(strings.TrimPrefix(row[0], c.asidePrefix()), "_")
 		generation, err := strconv.ParseInt(number, 10, 64)
@@ -227,11 +236,16 @@ func (c *syncCopy) dropAside(ctx context.Context, last int64) error {
 
 // Publish implements [tablesync.Table].
 func (c *syncCopy) Publish(ctx context.Context, state tablesync.State) error {
-	c.rows = nil
 	if err := c.fence(ctx); err != nil {
 		return err
 	}
-	err := c.allowChanges(ctx)
+	err := c.buildKey(ctx)
+	if err != nil && c.target.sql.Classify(err) != Locked {
+		return c.target.confine(err)
+	}
+	if err == nil {
+		err = c.allowChanges(ctx)
+	}
 	if err == nil {
 		err = c.store(ctx, state, columnNames(state.Shape), func() error { return c.replace(ctx) })
 	}
@@ -245,6 +259,9 @@ func (c *syncCopy) Publish(ctx context.Context, state tablesync.State) error {
 		return c.target.confine(err)
 	}
 	c.isRenamed = false
+	if err := c.noteVersion(ctx); err != nil {
+		return err
+	}
 	if _, err := c.describeCurrent(ctx); err != nil {
 		return err
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
+const errLacksColumn = tablesync.Mismatch("its copy lacks a column or the key")
+
 // syncRows has the pending changes of a copy.
 type syncRows struct {
 	target *syncTarget
@@ -25,12 +27,14 @@ type syncRows struct {
 	hasFallback func(*tablesync.Column) bool
 	// asBytes has the texts that are stored as bytes.
 	asBytes map[string]bool
+	// lacksKey is set while the table is yet to get its key.
+	lacksKey bool
 }
 
 func newSyncRows(c *syncCopy, t *Table, stated *tablesync.Shape) *syncRows {
 	s := c.target
 	w := &syncRows{target: s, table: t, stated: stated, shapes: map[Operation]*Shape{}, counts: map[string]int64{},
-		asBytes: map[string]bool{}}
+		asBytes: map[string]bool{}, lacksKey: c.lacksKey(t)}
 	w.hasFallback = func(column *tablesync.Column) bool {
 		return c.fallsBackToBytes(column, stated) || s.textType(*column, stated) != s.columnType(column, stated)
 	}
@@ -42,9 +46,24 @@ func newSyncRows(c *syncCopy, t *Table, stated *tablesync.Shape) *syncRows {
 	return w
 }
 
-// Apply implements [tablesync.Table]. It reads the definition for each commit, since a value must
-// be judged by its column's present type.
+// Apply implements [tablesync.Table].
 func (c *syncCopy) Apply(ctx context.Context, record *connect.Record) error {
+	if err := c.prepareRows(ctx); err != nil {
+		return err
+	}
+	r := &c.target.row
+	if err := c.rows.readEvent(r, record); err != nil {
+		return err
+	}
+	if err := c.prepareKey(ctx, r); err != nil {
+		return err
+	}
+	return c.rows.addRow(r, new(*record), blockPlace{})
+}
+
+// prepareRows reads the definition for each commit, since a value must be judged by its column's
+// present type.
+func (c *syncCopy) prepareRows(ctx context.Context) error {
 	if c.rows == nil || len(c.rows.pending.changes) == 0 {
 		t, err := c.describeCurrent(ctx)
 		if err != nil {
@@ -54,7 +73,7 @@ func (c *syncCopy) Apply(ctx context.Context, record *connect.Record) error {
 			c.rows = newSyncRows(c, t, c.stored.Shape)
 		}
 	}
-	return c.rows.add(record)
+	return nil
 }
 
 // Commit implements [tablesync.Table].
@@ -82,8 +101,10 @@ func (c *syncCopy) commitChanges(ctx context.Context, state tablesync.State, cha
 func (w *syncRows) applyChanges(ctx context.Context, changes []change, together int) error {
 	for {
 		var statements []Statement
-		for some := range slices.Chunk(changes, together) {
-			statements = append(statements, plan(some)...)
+		for rest := changes; len(rest) > 0; {
+			count := countAlike(rest[:min(together, len(rest))])
+			statements = append(statements, plan(rest[:count])...)
+			rest = rest[count:]
 		}
 		if err := w.target.db.Apply(ctx, statements); !errors.Is(err, ErrConflict) {
 			return err
@@ -168,16 +189,13 @@ func bitText(bytes []byte, s *connect.Schema) []byte {
 	return digits
 }
 
-func (w *syncRows) add(record *connect.Record) (err error) {
-	r := &w.target.row
-	if err := w.readEvent(r, record); err != nil {
-		return err
-	}
+// addRow keeps the record, unless the row is from a block.
+func (w *syncRows) addRow(r *Row, record *connect.Record, from blockPlace) (err error) {
 	sh := w.shapes[r.Op]
 	if sh == nil || !slices.EqualFunc(sh.Names, r.Fields, func(name string, f Field) bool { return name == f.Name }) {
 		sh, err = w.table.Columns.NewShape(r)
 		if err != nil || len(sh.Names) != len(r.Fields) {
-			return tablesync.Mismatch("its copy lacks a column or the key")
+			return errLacksColumn
 		}
 		w.shapes[r.Op] = sh
 	}
@@ -185,16 +203,21 @@ func (w *syncRows) add(record *connect.Record) (err error) {
 	if err != nil {
 		return w.blameColumn(record, r, err, func(change) error { return nil })
 	}
+	c.from = from
 	w.pending.changes = append(w.pending.changes, c)
 	return nil
 }
 
 func (w *syncRows) encode(sh *Shape, record *connect.Record, r *Row) (change, error) {
+	const linesBytes = 64 << 10
 	e := w.target.options.NewEncoding()
 	e.IsEvent = true
 	e.IsCaptured = true
 	e.record = record
 	e.Counts = w.counts
+	if used := len(w.pending.lines); used >= linesBytes && cap(w.pending.lines)-used < linesBytes/16 {
+		w.pending.lines = make([]byte, 0, 2*linesBytes) // the earlier lines need no copy
+	}
 	lines, keyBytes, err := sh.Writer.AppendLine(w.pending.lines, e, r)
 	isApproximate := slices.ContainsFunc(r.Fields, func(f Field) bool { return f.IsApproximate })
 	if err == nil && (len(w.counts) > 0 || isApproximate) {
@@ -205,7 +228,7 @@ func (w *syncRows) encode(sh *Shape, record *connect.Record, r *Row) (change, er
 		return change{}, err
 	}
 	c := change{shape: sh, line: lines[len(w.pending.lines):], keyBytes: keyBytes, isUpdate: r.Change.Op == cdc.Update,
-		record: *record}
+		record: record}
 	w.pending.lines = lines
 	return c, nil
 }

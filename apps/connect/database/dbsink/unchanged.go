@@ -57,7 +57,7 @@ func (s *Sink) insertIncomplete(ctx context.Context, c change, refusal error) er
 	c.shape = c.shape.Writer.Incomplete()
 	err := s.apply(ctx, []change{c})
 	if err == nil {
-		s.reportIncomplete(&c.record)
+		s.reportIncomplete(c.record)
 	}
 	return err
 }

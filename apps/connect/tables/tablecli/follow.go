@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	pollInterval = 200 * time.Millisecond
+	// The time between two views grows with the tables, as their cost does.
+	pollInterval, pollPerTable, pollIntervalMax = 200 * time.Millisecond, 2 * time.Millisecond, 2 * time.Second
 	// reactionTime is how long a source can take to react after a request or its start.
 	reactionTime = 3 * time.Second
 	// failurePatience is how long --until-idle lets a failed task try again, at least.
@@ -23,8 +24,9 @@ type tender func(context.Context, view) (hasAsked bool, err error)
 // follow prints the progress until ctx ends, or the sync is idle. tend can be nil.
 func (s *syncCommand) follow(ctx context.Context, foreground *worker.Foreground, tend tender) error {
 	idle := idleness{limit: s.untilIdle, hasTables: s.expected > 0}
-	for ; ctx.Err() == nil; delay.For(ctx, pollInterval) {
+	for pause := pollInterval; ctx.Err() == nil; delay.For(ctx, pause) {
 		v := newView(foreground.Statuses())
+		pause = min(max(pollInterval, time.Duration(len(v.tables.Tables))*pollPerTable), pollIntervalMax)
 		if tend != nil {
 			hasAsked, err := tend(ctx, v)
 			if err != nil && ctx.Err() == nil {

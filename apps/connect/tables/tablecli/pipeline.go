@@ -65,6 +65,14 @@ func newPipeline(pair *tableaddress.Pair, name string) (*pipeline, error) {
 	return p, nil
 }
 
+// useBlocks gives the source the quickest format that the target reads.
+func (p *pipeline) useBlocks() {
+	p.capture.Values[tablesync.FormatSetting] = tablesync.Blocks
+	if p.Source.Kind == tableaddress.Postgres && p.Target.Kind == tableaddress.Postgres {
+		p.capture.Values[tablesync.FormatSetting] = tablesync.Texts
+	}
+}
+
 func (p *pipeline) hasSlot() bool { return p.Source.Kind == tableaddress.Postgres }
 
 func (p *pipeline) directories() []string {

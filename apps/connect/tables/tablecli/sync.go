@@ -27,6 +27,7 @@ type syncCommand struct {
 	addresses       tableaddress.Flags
 	prints, removes bool
 	isNewSource     bool
+	usesBlocks      bool
 	untilIdle       time.Duration
 	logLevel, types string
 	allowedColumns  []string
@@ -69,6 +70,8 @@ A PostgreSQL source retains WAL while the sync is stopped. When you are done, ru
 	f.BoolVar(&s.prints, "print", false, "only print the two connectors, for connect run, connect create or apply")
 	f.BoolVar(&s.removes, "remove", false, "remove the sync's slot, publication and state; the copies stay")
 	f.BoolVar(&s.isNewSource, "new-source", false, "with --name: let another SOURCE than before replace the copies")
+	f.BoolVar(&s.usesBlocks, "blocks", false,
+		"with a cluster or --print: send rows in blocks, which is quicker, but only the sync can read its topics")
 	f.Var(when.Flag(&s.untilIdle, 0), "until-idle", "end once all tables are copied, and none has changed for this long")
 	f.StringArrayVar(&s.allowedColumns, "allow-columns", nil,
 		"copy these `columns`, although they were excluded or resemble excluded ones")
@@ -95,6 +98,9 @@ func (s *syncCommand) run(c *cobra.Command, args []string) error {
 	if err != nil {
 		return cli.Usage(err)
 	}
+	if s.usesBlocks {
+		s.pipeline.useBlocks()
+	}
 	if s.prints {
 		return s.pipeline.print(c.OutOrStdout(), s.isJSON)
 	}
@@ -107,6 +113,7 @@ func (s *syncCommand) run(c *cobra.Command, args []string) error {
 			return s.runOnCluster(s.StopOnSignal(c), cluster)
 		})
 	}
+	s.pipeline.useBlocks() // nobody else can read the folder's topics
 	return s.runInFolder(s.StopOnSignal(c))
 }
 
@@ -133,7 +140,7 @@ func (s *syncCommand) prepare(c *cobra.Command) error {
 	return nil
 }
 
-// runConnectors returns when the sync has ended. tend gets the tables several times a second.
+// runConnectors returns when the sync has ended. tend gets each view of the tables.
 func (s *syncCommand) runConnectors(ctx context.Context, cluster *state.Cluster, where string, tend tender) error {
 	p, catalog := s.pipeline, s.env.Catalog
 	s.out.say("start", "Syncing %s to %s as %s, with its state %s.", p.Source, p.Target, p.name, where)

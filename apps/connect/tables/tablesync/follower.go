@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
-	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -46,6 +45,8 @@ type follower struct {
 	// table is nil while its name is unknown, or while refusal has the reason.
 	table   Table
 	refusal string
+	// layout is nil before the first block.
+	layout *Layout
 	// obstacle keeps a complete generation from being published.
 	obstacle string
 	// requested is the Void of the latest request.
@@ -85,7 +86,7 @@ func (f *follower) takeRecord(ctx context.Context, r *connect.Record) error {
 	if f.table == nil {
 		return nil
 	}
-	switch f.decideRecord(at, r.Checksum, m) {
+	switch f.decideRecord(at, countChanges(r), r.Checksum, m) {
 	case linkRecord:
 		f.note.Linked = r.Checksum
 	case voidMissed:
@@ -150,19 +151,34 @@ func (f *follower) applyRecord(ctx context.Context, r *connect.Record, m *Marker
 	case r.Value.Value == nil:
 		return nil
 	}
+	if packed, isBlock := r.Value.Value.(Packed); isBlock {
+		return f.applyBlock(ctx, r, packed)
+	}
+	return f.applyEvent(ctx, r)
+}
+
+func (f *follower) applyEvent(ctx context.Context, r *connect.Record) error {
 	if err := f.table.Apply(ctx, r); err != nil {
 		return fmt.Errorf("%s: %w", DescribeRow(r), err)
 	}
 	return nil
 }
 
-// DescribeRow names the row of an event by its key.
-func DescribeRow(r *connect.Record) string {
-	key, err := convert.AppendReadableJSON(nil, r.Key)
-	if err != nil || r.Key.Value == nil {
-		return fmt.Sprint("the row at offset ", r.Offset)
+func (f *follower) applyBlock(ctx context.Context, r *connect.Record, packed Packed) error {
+	if f.layout == nil || f.layout.Shape != f.state.Shape {
+		f.layout = newLayout(f.note.Name.Product, f.state.Shape)
 	}
-	return "the row " + text.Clip(string(key), 150)
+	b, err := newBlock(f.layout, r, packed)
+	if err != nil {
+		return err
+	}
+	if table, takesBlocks := f.table.(BlockTable); takesBlocks {
+		return table.ApplyBlock(ctx, b)
+	}
+	if b.HasTexts() {
+		return ErrTexts
+	}
+	return b.Each(func(c *Change) error { return f.applyEvent(ctx, b.Event(c)) })
 }
 
 func (f *follower) applyShape(ctx context.Context, m *Marker) error {
@@ -186,6 +202,7 @@ func (f *follower) applyShape(ctx context.Context, m *Marker) error {
 	}
 	f.state.Topic = f.topic
 	f.state.Stage = Building
+	f.state.ExpectedRows = m.Rows
 	f.obstacle = ""
 	return f.table.Begin(ctx, f.state)
 }
@@ -242,7 +259,7 @@ func (f *follower) flush(ctx context.Context, isEnding bool) error {
 // checkCopy reads the stored state again, and gives up a copy that has lost records.
 func (f *follower) checkCopy(ctx context.Context) error {
 	before := f.state.Position
-	if err := f.reopen(ctx); err != nil {
+	if err := f.refresh(ctx); err != nil {
 		return err
 	}
 	if f.table != nil && f.lacksRecords(before) {
@@ -250,6 +267,28 @@ func (f *follower) checkCopy(ctx context.Context) error {
 		f.void(causeMissed, false)
 	}
 	return nil
+}
+
+// refresh opens a table again, unless the target shows that this would change nothing.
+func (f *follower) refresh(ctx context.Context) error {
+	watched, isWatched := f.table.(WatchedTable)
+	if !isWatched || f.state.Stage == Complete {
+		return f.reopen(ctx)
+	}
+	isUnchanged, err := watched.IsUnchanged(ctx)
+	if err != nil {
+		return err
+	}
+	if !isUnchanged {
+		return f.reopen(ctx)
+	}
+	f.dueAt = nextIdleCheck(time.Now())
+	return nil
+}
+
+// nextIdleCheck gives all tables the same time, so that a target can check them with one query.
+func nextIdleCheck(now time.Time) time.Time {
+	return now.Add(now.Truncate(idleInterval).Add(idleInterval).Sub(now))
 }
 
 // contain returns nil after an error that concerns only this table.
@@ -309,7 +348,7 @@ func (f *follower) reopen(ctx context.Context) error {
 	f.state = state
 	f.dueAt = time.Time{}
 	if state.Stage != Complete || f.isVoid() {
-		f.dueAt = time.Now().Add(idleInterval)
+		f.dueAt = nextIdleCheck(time.Now())
 	}
 	return nil
 }

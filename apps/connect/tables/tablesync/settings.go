@@ -22,6 +22,13 @@ func Setting() connect.Setting {
 		Doc: "Keeps tables equal through migrations. Both the source and the sink need it."}
 }
 
+// FormatSetting chooses the records of a source.
+const FormatSetting = "table.sync.format"
+
+// The values of FormatSetting. Texts are blocks in which a PostgreSQL source leaves common types as
+// its own texts, so they need a PostgreSQL target.
+const Events, Blocks, Texts = "events", "blocks", "postgres-blocks"
+
 // IsOn reports whether a connector syncs tables.
 func IsOn(c connect.Config) bool { return c.Bool(SettingName) }
 

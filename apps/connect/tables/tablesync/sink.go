@@ -17,7 +17,13 @@ type sink struct {
 	// requests wait for the next flush.
 	requests []Request
 	isEnding bool
+	// pending counts the changes since the last commits.
+	pending int64
 }
+
+// pendingMax bounds the changes that wait for a commit. The task bounds only the bytes of records,
+// and a block can have a change in two bytes.
+const pendingMax = 32 << 10
 
 // OpenSink returns a sink that writes to a target. It closes the target, also after an error.
 func OpenSink(ctx context.Context, t *connect.SinkTask, target Target) (connect.Sink, error) {
@@ -67,6 +73,23 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 		if err := f.contain(ctx, f.takeRecord(ctx, &records[i])); err != nil {
 			return err
 		}
+		s.pending += countChanges(&records[i])
+		if s.pending >= pendingMax {
+			if err := s.commitAll(ctx); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// commitAll stores changes ahead of the checkpoints, as a crash within a flush does too.
+func (s *sink) commitAll(ctx context.Context) error {
+	s.pending = 0
+	for _, f := range s.followers {
+		if err := f.contain(ctx, f.commit(ctx, false)); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -79,7 +102,12 @@ func (s *sink) Finish(context.Context) error {
 
 // Flush implements [connect.Sink].
 func (s *sink) Flush(ctx context.Context, checkpoints connect.Checkpoints) error {
+	s.pending = 0
+	now := time.Now()
 	for p, f := range s.followers {
+		if f.isQuiet(now) {
+			continue
+		}
 		if err := f.contain(ctx, f.flush(ctx, s.isEnding)); err != nil {
 			return err
 		}

@@ -38,10 +38,10 @@ const (
 
 func (s *standing) isVoid() bool { return s.note.Void > 0 && s.state.Generation <= s.note.Void }
 
-// decideRecord takes a record of an open table. m can be nil. It applies only the record that
-// directly follows the state, or one that begins a later generation. So the target always has a
-// prefix of a generation.
-func (s *standing) decideRecord(at Position, checksum uint32, m *Marker) step {
+// decideRecord takes a record of an open table, whose last change is at a position. m can be nil.
+// It applies only the record that directly follows the state, or one that begins a later
+// generation. So the target always has a prefix of a generation.
+func (s *standing) decideRecord(at Position, changes int64, checksum uint32, m *Marker) step {
 	isLinked := s.pendingFrom >= 0 || s.note.Linked == s.state.Checksum || s.state.Generation == 0
 	isNotice, isBegin := m != nil && m.Kind == Notice, m != nil && m.Kind == Begin
 	switch order := at.Compare(s.state.Position); {
@@ -59,7 +59,7 @@ func (s *standing) decideRecord(at Position, checksum uint32, m *Marker) step {
 		return doNothing
 	case isBegin && s.state.Generation == 0:
 		return beginCopy
-	case isBegin, isLinked && at == Position{s.state.Generation, s.state.Sequence + 1}:
+	case isBegin, isLinked && at == Position{s.state.Generation, s.state.Sequence + changes}:
 		return applyRecord
 	}
 	return voidMissed

@@ -48,7 +48,7 @@ func TestOnlyTheNextRecordIsApplied(t *testing.T) {
 		"an old notice":               {linked, Position{5, 2}, 1, notice("other"), doNothing},
 		"a source that is behind":     {linked, Position{5, 2}, 1, notice("other", "own"), voidAhead},
 	} {
-		if got := c.decideRecord(c.at, c.checksum, c.marker); got != c.want {
+		if got := c.decideRecord(c.at, 1, c.checksum, c.marker); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
 	}

@@ -28,6 +28,8 @@ func (p *progress) observe(r *connect.Record, m *Marker) {
 	p.hasNew = true
 	if m != nil {
 		p.marker = *m
+	} else if packed, isBlock := r.Value.Value.(Packed); isBlock {
+		p.changedAt = cmp.Or(p.changedAt, packed.time())
 	} else if p.changedAt.IsZero() {
 		source, _ := r.Value.Field("source")
 		at, _ := source.Field("ts_ms")
@@ -70,6 +72,13 @@ func (f *follower) report(report func(name, value string)) {
 	if f.pendingFrom < 0 {
 		p.changedAt = time.Time{}
 	}
+}
+
+// isQuiet reports whether a flush would change neither the table, its checkpoint nor its status.
+func (f *follower) isQuiet(now time.Time) bool {
+	p := &f.progress
+	return !p.hasNew && f.pendingFrom < 0 && now.Before(f.dueAt) && p.reported.Phase == tablestatus.Following &&
+		p.reported.Since.IsZero() && !f.isVoid() && f.table != nil
 }
 
 // phase returns the table's phase in the target, with its cause.

@@ -21,6 +21,8 @@ type State struct {
 	Checksum uint32 `json:"checksum"`
 	Stage    Stage  `json:"stage"`
 	Shape    *Shape `json:"shape"`
+	// ExpectedRows is the source's estimate for [Table.Begin].
+	ExpectedRows int64 `json:"-"`
 }
 
 // Target is a database or a catalog. One goroutine uses it and its tables.
@@ -53,6 +55,20 @@ type Table interface {
 	// Close discards the pending changes.
 	Close()
 }
+
+// BlockTable is a [Table] that takes a block faster than its events.
+type BlockTable interface {
+	ApplyBlock(ctx context.Context, b *Block) error
+}
+
+// WatchedTable is a [Table] that can be checked faster than it is opened again.
+type WatchedTable interface {
+	// IsUnchanged reports whether [Target.Open] is known to find the state that was stored last.
+	IsUnchanged(ctx context.Context) (bool, error)
+}
+
+// ErrTexts is the error of a target other than PostgreSQL for a block with [Texts].
+var ErrTexts = Refuse("its rows are packed for PostgreSQL: give the source %s=%s", FormatSetting, Blocks)
 
 // Refusal stops a table until its next generation.
 type Refusal struct{ Reason error }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
+	"github.com/troupe-broker/troupe/apps/connect/tables/tablesync"
 	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -40,6 +41,8 @@ func (f *Failure) Unwrap() error { return f.Err }
 type Pipeline struct {
 	key, value converter
 	transforms []transform
+	// isSync is set with table.sync, whose blocks pass no converter.
+	isSync bool
 }
 
 type converter struct {
@@ -69,7 +72,11 @@ func (p *Pipeline) Encode(ctx context.Context, r *connect.Record, out *kgo.Recor
 	if err != nil {
 		return false, &Failure{StageKey, p.key.class, err}
 	}
-	out.Value, err = p.value.Encode(ctx, r.Topic, r.Value)
+	if block, isBlock := r.Value.Value.(tablesync.Packed); isBlock {
+		out.Value = block
+	} else {
+		out.Value, err = p.value.Encode(ctx, r.Topic, r.Value)
+	}
 	if err != nil {
 		return false, &Failure{StageValue, p.value.class, err}
 	}
@@ -99,7 +106,14 @@ func (p *Pipeline) Decode(ctx context.Context, in *kgo.Record, r *connect.Record
 	if err != nil {
 		return false, &Failure{StageKey, p.key.class, err}
 	}
+	if p.isSync && tablesync.IsBlock(r) {
+		r.Value.Value = tablesync.Packed(slices.Clone(in.Value))
+		return true, nil
+	}
 	r.Value, err = p.value.Decode(ctx, in.Topic, in.Value, r.Headers)
+	if tablesync.IsBlock(r) {
+		err = tablesync.ErrBlock
+	}
 	if err != nil {
 		return false, &Failure{StageValue, p.value.class, err}
 	}
@@ -154,7 +168,8 @@ func (p *Pipeline) transform(r *connect.Record) (keep bool, failure *Failure) {
 }
 
 func (b builder) pipeline() Pipeline {
-	p := Pipeline{key: b.converter("key.converter"), value: b.converter("value.converter")}
+	p := Pipeline{key: b.converter("key.converter"), value: b.converter("value.converter"),
+		isSync: tablesync.IsOn(b.config)}
 	predicates := map[string]connect.Predicate{}
 	for name, values := range b.named("predicates") {
 		_, predicates[name] = build(b, b.catalog.Predicates, "predicates."+name+".", values)

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"strconv"
@@ -75,13 +76,17 @@ func (o *Offsets) Origin(connector string) (origin Origin) {
 	}
 	// The offsets are read first: if this release has written any, the edition is found below.
 	for _, value := range o.rows(connector, positionPrefix, `{"sink":`) {
+		origin.HasOffsets = true
+		mayHaveRules := bytes.Contains(value, []byte(`"cluster"`)) || bytes.Contains(value, []byte(`"reads_once"`))
+		if origin.HasRulesOf05 || !mayHaveRules {
+			continue
+		}
 		var fields struct {
 			Cluster   string `json:"cluster"`
 			ReadsOnce bool   `json:"reads_once"`
 		}
 		_ = json.Unmarshal(value, &fields) // an unreadable offset fails its task
-		origin.HasOffsets = true
-		origin.HasRulesOf05 = origin.HasRulesOf05 || fields.Cluster != "" || fields.ReadsOnce
+		origin.HasRulesOf05 = fields.Cluster != "" || fields.ReadsOnce
 	}
 	if value, has := o.table.Get(editionKey(editionField, connector)); has {
 		origin.IsAfter03 = true

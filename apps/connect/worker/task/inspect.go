@@ -21,13 +21,14 @@ const (
 // inspect keeps the lag and the facts of the connector in the status, whatever its state.
 func (r *runner) inspect() {
 	var inspected time.Time
-	for isRunning := true; isRunning; isRunning = delay.For(r.ctx, lagInterval) {
+	for pause, isRunning := lagInterval, true; isRunning; isRunning = delay.For(r.ctx, pause) {
 		p, err := r.env.Plan(r.connector.Settings)
 		if err != nil {
 			continue
 		}
 		if plan.IsSink(p.Connector) {
-			records := r.measureLag(p)
+			topics, records := r.measureLag(p)
+			pause = topics.stretch(lagInterval)
 			r.report.update(func(s *state.Status) { s.Lag = records })
 		}
 		if p.Connector.Inspect != nil && time.Since(inspected) >= factsInterval {
@@ -38,16 +39,20 @@ func (r *runner) inspect() {
 	}
 }
 
-// measureLag returns the committed offsets that a sink has not made durable, nil if that is
-// unknown.
-func (r *runner) measureLag(p *plan.Plan) *int64 {
+// measureLag returns a sink's topics, and the committed offsets that it has not made durable. Their
+// number is nil if it is unknown.
+func (r *runner) measureLag(p *plan.Plan) (layout, *int64) {
 	ctx, cancel := context.WithTimeout(r.ctx, inspectTimeout)
 	defer cancel()
-	cluster := r.env.Cluster
-	topics, err := loadLayout(ctx, cluster, p)
+	topics, err := loadLayout(ctx, r.env.Cluster, p)
 	if err != nil || !r.env.Offsets.IsLoaded() {
-		return nil
+		return nil, nil
 	}
+	return topics, r.countLag(ctx, p, topics)
+}
+
+func (r *runner) countLag(ctx context.Context, p *plan.Plan, topics layout) *int64 {
+	cluster := r.env.Cluster
 	bounds, boundsErr := topics.loadBounds(ctx, cluster, cluster.Admin.ListCommittedOffsets)
 	offsets, err := r.env.Offsets.Sink(ctx, p.Name, p.Group)
 	if err != nil || boundsErr != nil {
@@ -89,7 +94,7 @@ func (r *runner) loadFacts(p *plan.Plan) map[string]string {
 
 // HasRead reports whether this process's tasks of a sink have flushed all that its topics hold.
 func (s *Supervisor) HasRead(ctx context.Context, name string, c state.Connector) bool {
-	p, err := s.env.Catalog.Plan(c.Settings)
+	p, err := s.env.Plan(c.Settings)
 	if err != nil {
 		return false
 	}

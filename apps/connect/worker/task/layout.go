@@ -7,6 +7,7 @@ import (
 	"hash/fnv"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -43,6 +44,12 @@ func loadLayout(ctx context.Context, c *state.Cluster, p *plan.Plan) (layout, er
 		}
 	}
 	return l, nil
+}
+
+// stretch lengthens the pause of work that grows with the topics, from a hundred on and up to ten
+// seconds. Otherwise an idle sync of a thousand tables would spend its time on measurements.
+func (l layout) stretch(pause time.Duration) time.Duration {
+	return max(pause, min(time.Duration(len(l))*10*time.Millisecond, 10*time.Second))
 }
 
 // taskOf returns the task of a partition among count. It stays when topics come, go or grow.

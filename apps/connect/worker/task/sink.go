@@ -187,7 +187,7 @@ func (s *sinkRun) copy(from connect.Checkpoints) error {
 }
 
 func (s *sinkRun) watchLayout(ctx context.Context, stop context.CancelCauseFunc) {
-	for delay.For(ctx, layoutInterval) {
+	for delay.For(ctx, s.topics.stretch(layoutInterval)) {
 		if now, err := loadLayout(ctx, s.env.Cluster, s.plan); err == nil && !maps.Equal(now, s.topics) {
 			stop(errReopen)
 		}

@@ -2,6 +2,7 @@ package capture
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -44,6 +45,8 @@ type database struct {
 	moneyScale int
 	// isRaw is set if the server does not check the encoding of the texts that it sends.
 	isRaw bool
+	// builtinUses has the results of declaredSQL that cannot change.
+	builtinUses map[typeUse]json.RawMessage
 	// types has those of pg_catalog that were needed so far.
 	types map[uint32]*dataType
 }

@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -72,15 +73,15 @@ func (d *database) declareTypes(ctx context.Context, t *table, shape *tablesync.
 
 // readDeclared returns a type without a name for a type that has just been dropped.
 func (d *database) readDeclared(ctx context.Context, uses []typeUse) (all []tablesync.Declared, err error) {
-	var text string
-	if err := d.scan(ctx, declaredSQL, []any{string(encodeState(uses))}, &text); err != nil {
+	texts, err := d.describeUses(ctx, uses)
+	if err != nil {
 		return nil, fmt.Errorf("the types cannot be read: %w", err)
 	}
 	var found []struct {
 		tablesync.Declared
 		Uses []typeUse
 	}
-	if err := json.Unmarshal([]byte(text), &found); err != nil {
+	if err := json.Unmarshal(encodeState(texts), &found); err != nil {
 		return nil, err
 	}
 	for _, t := range found {
@@ -93,4 +94,35 @@ func (d *database) readDeclared(ctx context.Context, uses []typeUse) (all []tabl
 		all = append(all, t.Declared)
 	}
 	return all, nil
+}
+
+// describeUses returns the JSON for each use. Built-in types and collations never change, so a table
+// that has only known ones needs no query.
+func (d *database) describeUses(ctx context.Context, uses []typeUse) (texts []json.RawMessage, err error) {
+	const firstUserOID, knownMax = 16384, 1000
+	for _, use := range uses {
+		if text, isKnown := d.builtinUses[use]; isKnown {
+			texts = append(texts, text)
+		}
+	}
+	if len(texts) == len(uses) {
+		return texts, nil
+	}
+	var all string
+	if err := d.scan(ctx, declaredSQL, []any{string(encodeState(uses))}, &all); err != nil {
+		return nil, err
+	}
+	texts = nil
+	if err := json.Unmarshal([]byte(all), &texts); err != nil || len(texts) != len(uses) {
+		return nil, cmp.Or(err, errMalformed)
+	}
+	if d.builtinUses == nil || len(d.builtinUses) > knownMax {
+		d.builtinUses = map[typeUse]json.RawMessage{}
+	}
+	for i, use := range uses {
+		if use.Type < firstUserOID && use.Collation < firstUserOID {
+			d.builtinUses[use] = texts[i]
+		}
+	}
+	return texts, nil
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/connectors/postgres"
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 	"github.com/troupe-broker/troupe/apps/connect/tables/tablestatus"
-	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // syncPublication names the publication of a sync. It has only tables with a replica identity, so
@@ -72,58 +71,6 @@ type publishFailure struct {
 	text    string
 }
 
-// watchCatalog publishes tables, and asks for a survey whenever the catalog changes.
-func (s *syncer) watchCatalog(ctx context.Context, revision string) error {
-	const pauseMin, pauseMax = 500 * time.Millisecond, 10 * time.Second
-	d, err := s.options.connectForSync(ctx)
-	if err != nil {
-		return err
-	}
-	defer d.close()
-	p := publisher{database: d, failures: map[uint32]publishFailure{}}
-	var known []*catalogTable
-	var readAt time.Time
-	for pause, version := time.Duration(0), ""; delay.For(ctx, pause); {
-		began := time.Now()
-		if now, err := d.readRevision(ctx); err != nil || now != revision {
-			return cmp.Or(err, errRepublished)
-		}
-		risks, err := d.readRisks(ctx)
-		if err != nil {
-			return err
-		}
-		risks.report(s.options)
-		s.feedback.avoidsStandby.Store(risks.takesAnyStandby)
-		before := version
-		if err := d.scan(ctx, catalogVersionSQL, nil, &version); err != nil {
-			return err
-		}
-		pause = min(max(pauseMin, 10*time.Since(began)), pauseMax)
-		if version != before || time.Since(readAt) > 10*pause {
-			all, err := d.readCatalog(ctx)
-			if err != nil {
-				return err
-			}
-			if !slices.EqualFunc(all, known, (*catalogTable).equals) {
-				s.needsSurvey.Store(true)
-			}
-			known, readAt = all, time.Now()
-			if err := p.reportTables(ctx, all); err != nil {
-				return err
-			}
-		}
-		hasAltered, err := p.publishChosen(ctx, known)
-		if err != nil {
-			return err
-		}
-		if hasAltered {
-			pause = 0
-		}
-		s.task.Report("not published", p.describeFailures())
-	}
-	return context.Cause(ctx)
-}
-
 // reportTables keeps the event trigger installed. It reports the tables that a migration can harm
 // without it, and those whose copies lack rows.
 func (p *publisher) reportTables(ctx context.Context, all []*catalogTable) (err error) {
@@ -136,12 +83,6 @@ func (p *publisher) reportTables(ctx context.Context, all []*catalogTable) (err 
 	return err
 }
 
-// catalogVersionSQL is a cheap hint that the catalog has changed. It misses changes of roles.
-const catalogVersionSQL = `SELECT sum(hashtext(xmin::text))::text FROM (SELECT xmin FROM pg_namespace
-	UNION ALL SELECT xmin FROM pg_class WHERE oid >= 16384 UNION ALL SELECT xmin FROM pg_enum
-	UNION ALL SELECT xmin FROM pg_attribute WHERE attrelid >= 16384 AND attnum > 0
-	UNION ALL SELECT xmin FROM pg_publication_rel) versions`
-
 func (p *publisher) describeFailures() string {
 	var texts []string
 	for _, f := range p.failures {
@@ -151,8 +92,9 @@ func (p *publisher) describeFailures() string {
 	return core.Abridge(texts, ": the connector keeps trying")
 }
 
-// publishChosen works for about a second at most. Tables that refuse writes come first.
-func (p *publisher) publishChosen(ctx context.Context, all []*catalogTable) (hasAltered bool, err error) {
+// publishChosen stops after about some time. Tables that refuse writes come first.
+func (p *publisher) publishChosen(ctx context.Context, all []*catalogTable, limit time.Duration) (
+	hasAltered bool, err error) {
 	wanted, pending := map[uint32]bool{}, map[uint32]bool{}
 	for _, t := range p.chooseSynced(all) {
 		isPossible := p.syncObstacle(t) == ""
@@ -183,7 +125,7 @@ func (p *publisher) publishChosen(ctx context.Context, all []*catalogTable) (has
 		return p.failures[t.OID].count
 	}
 	slices.SortStableFunc(due, func(a, b *catalogTable) int { return rank(a) - rank(b) })
-	for end := time.Now().Add(time.Second); len(due) > 0 && time.Now().Before(end); due = due[1:] {
+	for end := time.Now().Add(limit); len(due) > 0 && time.Now().Before(end); due = due[1:] {
 		t, count := due[0], p.failures[due[0].OID].count
 		if returning[t.OID] {
 			err = p.returnIdentity(ctx, t, entries, count)

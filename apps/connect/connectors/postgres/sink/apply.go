@@ -25,7 +25,11 @@ var errIdentity = errors.New("the record changes a column that is GENERATED ALWA
 
 // Apply checks deferred constraints at the end, since a failed commit would name no row.
 func (db *database) Apply(ctx context.Context, statements []dbsink.Statement) error {
-	_, err := db.exec(ctx, "SAVEPOINT batch; SET CONSTRAINTS ALL DEFERRED")
+	begin := "SAVEPOINT batch; SET CONSTRAINTS ALL DEFERRED"
+	if db.options.IsSync { // the plan of a join depends on the number of lines
+		begin += "; SET LOCAL plan_cache_mode TO DEFAULT"
+	}
+	_, err := db.exec(ctx, begin)
 	for i := 0; i < len(statements) && err == nil; i++ {
 		s := statements[i].Shape.Writer.(*shape)
 		err = explain(s, db.run(ctx, s, &statements[i]))

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"io"
 	"maps"
@@ -29,6 +30,8 @@ type database struct {
 	user, schema string
 	// lacksTemporary is set if the user may not create temporary tables.
 	lacksTemporary bool
+	// prepared has the names of prepared statements by their SQL.
+	prepared map[string]string
 }
 
 func dial(ctx context.Context, server *postgres.Server, o *dbsink.Options) (dbsink.Database, error) {
@@ -41,7 +44,8 @@ func dial(ctx context.Context, server *postgres.Server, o *dbsink.Options) (dbsi
 	if err != nil {
 		return nil, err
 	}
-	db := &database{conn: conn.PgConn(), server: server, options: o, timeout: o.Timeout + 5*time.Second}
+	db := &database{conn: conn.PgConn(), server: server, options: o, timeout: o.Timeout + 5*time.Second,
+		prepared: map[string]string{}}
 	millis := o.Timeout.Milliseconds()
 	// The cost makes joins with a batch use the index. A scan of the table for each batch is slower.
 	_, err = db.exec(ctx, fmt.Sprintf("SET statement_timeout = %d; SET lock_timeout = %d; SET idle_in_transaction_session_timeout = %d; "+
@@ -50,6 +54,9 @@ func dial(ctx context.Context, server *postgres.Server, o *dbsink.Options) (dbsi
 		millis, millis/4, max(millis, time.Minute.Milliseconds()), o.TrustsTables))
 	if err == nil {
 		err = db.readSession(ctx)
+	}
+	if err == nil && o.IsSync { // or the server would plan the catalog's queries again for each table
+		_, err = db.exec(ctx, "SET plan_cache_mode = force_generic_plan")
 	}
 	if err == nil && o.IsReplica {
 		_, err = db.exec(ctx, "SET session_replication_role = replica")
@@ -125,7 +132,7 @@ func (db *database) query(ctx context.Context, sql string, args ...string) ([][]
 	for i, arg := range args {
 		values[i] = []byte(arg)
 	}
-	result := db.conn.ExecParams(ctx, sql, values, nil, nil, nil).Read()
+	result := db.execPrepared(ctx, sql, values)
 	rows := make([][]string, len(result.Rows))
 	for i, row := range result.Rows {
 		for _, value := range row {
@@ -133,6 +140,24 @@ func (db *database) query(ctx context.Context, sql string, args ...string) ([][]
 		}
 	}
 	return rows, result.Err
+}
+
+// execPrepared keeps the plans of a sync's statements with arguments. The catalog's queries take
+// far longer to plan than to run.
+func (db *database) execPrepared(ctx context.Context, sql string, values [][]byte) *pgconn.Result {
+	const preparedMax = 50
+	name := db.prepared[sql]
+	if name == "" && (!db.options.IsSync || len(values) == 0 || len(db.prepared) >= preparedMax) {
+		return db.conn.ExecParams(ctx, sql, values, nil, nil, nil).Read()
+	}
+	if name == "" {
+		name = "troupe_" + rand.Text()
+		if _, err := db.conn.Prepare(ctx, name, sql, nil); err != nil {
+			return &pgconn.Result{Err: err}
+		}
+		db.prepared[sql] = name
+	}
+	return db.conn.ExecPrepared(ctx, name, values, nil, nil).Read()
 }
 
 // copyFrom runs statements of which the last is COPY FROM STDIN.

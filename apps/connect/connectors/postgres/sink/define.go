@@ -11,9 +11,17 @@ import (
 )
 
 func (db *database) Describe(ctx context.Context, name dbsink.TableName) (*dbsink.Table, error) {
+	if db.options.IsSync { // most of the tables that it asks for are missing
+		if exists, err := db.hasTable(ctx, name); !exists {
+			return nil, err
+		}
+	}
 	t, err := db.describe(ctx, name)
 	if err != nil || t == nil {
 		return nil, err
+	}
+	if t.isPlain {
+		return &t.Table, nil
 	}
 	return &t.Table, db.loadEffects(ctx, t)
 }

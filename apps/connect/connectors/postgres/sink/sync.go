@@ -126,7 +126,7 @@ func (copies) ColumnType(column *tablesync.Column, shape *tablesync.Shape) strin
 }
 
 func (c copies) Create(ctx context.Context, name dbsink.TableName, columns, comment string) error {
-	if t, err := c.db.describe(ctx, name); t != nil || err != nil {
+	if exists, err := c.db.hasTable(ctx, name); exists || err != nil {
 		return err
 	}
 	_, err := c.db.exec(ctx, "BEGIN; "+lockDefinitions)
@@ -154,6 +154,30 @@ func (c copies) Comment(ctx context.Context, t *dbsink.Table) (comment string, e
 func (c copies) Identify(ctx context.Context, t *dbsink.Table) (dbsink.Identity, error) {
 	rows, err := c.db.query(ctx, "SELECT oid || '/' || relfilenode FROM pg_class WHERE oid = to_regclass($1)", t.SQL)
 	return dbsink.Identity{Instance: strings.Join(slices.Concat(rows...), "")}, err
+}
+
+// versionsSQL has the triggers of foreign keys too. $1 is a part of the comment.
+const versionsSQL = `SELECT nspname, relname, concat_ws(' ', c.oid, c.xmin, relfilenode, d.xmin,
+		row_security_active(c.oid),
+		(SELECT string_agg(t.xmin::text, ',' ORDER BY t.oid) FROM pg_trigger t WHERE tgrelid = c.oid),
+		(SELECT string_agg(w.xmin::text, ',' ORDER BY w.oid) FROM pg_rewrite w WHERE ev_class = c.oid))
+	FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+		JOIN pg_description d ON (objoid, classoid, objsubid) = (c.oid, 'pg_class'::regclass, 0)
+	WHERE relkind = 'r' AND strpos(description, $1) > 0`
+
+// ReadVersions implements [dbsink.Watcher].
+func (c copies) ReadVersions(ctx context.Context, mark string, only *dbsink.TableName) (
+	map[dbsink.TableName]string, error) {
+	sql, args := versionsSQL+" AND objoid >= 16384", []string{mark}
+	if only != nil {
+		sql, args = versionsSQL+" AND c.oid = to_regclass($2)", []string{mark, only.String()}
+	}
+	rows, err := c.db.query(ctx, sql, args...)
+	versions := map[dbsink.TableName]string{}
+	for _, row := range rows {
+		versions[dbsink.TableName{Schema: row[0], Table: row[1]}] = row[2]
+	}
+	return versions, err
 }
 
 func (copies) Layout(shared *dbsink.Table) dbsink.Layout {

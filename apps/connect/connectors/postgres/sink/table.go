@@ -28,6 +28,8 @@ type table struct {
 	isOrdered    bool
 	isReferenced bool
 	isView       bool
+	// isPlain is set if the table's own row in the catalog rules out any effects.
+	isPlain bool
 	// isTrusted is [dbsink.Options.TrustsTables].
 	isTrusted bool
 	// takesCopy is not set for views, with rules, and under row-level security.
@@ -91,7 +93,9 @@ var describeSQL = `SELECT n.nspname, c.relname, c.relhastriggers,
 	base.is_array AND (SELECT typcategory = 'A' FROM pg_type WHERE oid = base.oid),
 	b.typtype, row_security_active(c.oid), ` + declaredSQL("a.atttypid", "a.atttypmod", "a.attcollation") + `, b.typdelim,
 	CASE WHEN b.typtype = 'b' AND NOT base.is_array AND NOT pg_type_is_visible(b.oid)
-		THEN b.typnamespace::regnamespace END, b.oid <> a.atttypid AND NOT base.is_array
+		THEN b.typnamespace::regnamespace END, b.oid <> a.atttypid AND NOT base.is_array,
+	c.relkind = 'r' AND c.relpersistence = 'p'
+		AND NOT (c.relhastriggers OR c.relhasrules OR c.relhassubclass OR c.relrowsecurity)
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
 LEFT JOIN LATERAL (
@@ -133,6 +137,7 @@ func (db *database) describe(ctx context.Context, name dbsink.TableName) (*table
 		t.only = "ONLY " + t.SQL
 	}
 	t.keyName = first[15]
+	t.isPlain = first[25] == "t"
 	for _, row := range rows {
 		if row[5] == "" {
 			continue
@@ -157,6 +162,11 @@ func (db *database) describe(ctx context.Context, name dbsink.TableName) (*table
 	slices.Sort(t.key)
 	t.MayLackKey = len(t.key) == 0 && t.takesCopy
 	return t, nil
+}
+
+func (db *database) hasTable(ctx context.Context, name dbsink.TableName) (bool, error) {
+	rows, err := db.query(ctx, "SELECT 1 WHERE to_regclass($1) IS NOT NULL", name.String())
+	return len(rows) > 0, err
 }
 
 // compareSQL returns the column's matchSQL. hiddenSchema has its type, unless that is in the search
