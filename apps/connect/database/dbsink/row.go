@@ -37,6 +37,8 @@ type Field struct {
 	connect.Data
 	// Exact, unless it is nil, is the source's own text of the value.
 	Exact []byte
+	// IsVerbatim is set if the column has the type from which Exact was written, so it fits.
+	IsVerbatim bool
 	// isUnchanged is set in an insert for a value that the record lacks.
 	isUnchanged bool
 	// IsApproximate is set by a [Writer] that has stored the value instead of Exact.

@@ -47,6 +47,12 @@ func (c *syncCopy) ApplyBlock(ctx context.Context, b *tablesync.Block) error {
 	if err := c.prepareRows(ctx); err != nil {
 		return err
 	}
+	if len(b.Shape.Columns) != len(c.rows.stated.Columns) {
+		return errLacksColumn
+	}
+	if all := c.rows.pending.changes; len(all)+b.Changes() > cap(all) { // append would grow it in small steps
+		c.rows.pending.changes = slices.Grow(all, b.Changes()+2*len(all))
+	}
 	order := slices.Clone(b.Key)
 	for i := range b.Shape.Columns {
 		if !slices.Contains(b.Key, i) {
@@ -92,7 +98,8 @@ func (w *syncRows) readChange(r *Row, b *tablesync.Block, order []int, c *tables
 	for _, i := range order {
 		column, cell := &b.Shape.Columns[i], &c.Cells[i]
 		r.Fields = append(r.Fields, Field{Name: column.Name, Exact: cell.Exact,
-			Data: connect.Data{Schema: column.Schema, Value: cell.Value}})
+			IsVerbatim: cell.Value == nil && cell.Exact != nil && b.HasTexts() && w.hasSourceType[i],
+			Data:       connect.Data{Schema: column.Schema, Value: cell.Value}})
 	}
 	if r.hasNullKey() {
 		return tablesync.Refuse("a field of the key is null")

@@ -27,6 +27,8 @@ type syncRows struct {
 	hasFallback func(*tablesync.Column) bool
 	// asBytes has the texts that are stored as bytes.
 	asBytes map[string]bool
+	// hasSourceType shows for each stated column whether it has the very type of the source's column.
+	hasSourceType []bool
 	// lacksKey is set while the table is yet to get its key.
 	lacksKey bool
 }
@@ -38,7 +40,10 @@ func newSyncRows(c *syncCopy, t *Table, stated *tablesync.Shape) *syncRows {
 	w.hasFallback = func(column *tablesync.Column) bool {
 		return c.fallsBackToBytes(column, stated) || s.textType(*column, stated) != s.columnType(column, stated)
 	}
+	present := s.sql.Layout(t).Types
 	for _, column := range stated.Columns {
+		isKept := c.stored.KeepsTypes && !column.AsText && column.Stored != "" && column.Remark == ""
+		w.hasSourceType = append(w.hasSourceType, isKept && present[column.Name] == column.Stored)
 		if column.AsText && column.Stored != "" {
 			w.asBytes[column.Name] = true
 		}
@@ -128,6 +133,9 @@ func (w *syncRows) readEvent(r *Row, record *connect.Record) error {
 func (w *syncRows) adapt(r *Row) {
 	for i := range r.Fields {
 		f := &r.Fields[i]
+		if f.IsVerbatim {
+			continue
+		}
 		if text, isText := f.Value.(string); isText && w.asBytes[f.Name] {
 			f.Data = connect.Data{Schema: &connect.Schema{Type: connect.TypeBytes}, Value: []byte(text)}
 			if f.Exact != nil {

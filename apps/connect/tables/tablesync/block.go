@@ -78,8 +78,8 @@ func (w *BlockWriter) Changes() int64 { return w.changes }
 func (w *BlockWriter) Begin(op string) {
 	w.start = len(w.bytes)
 	w.fits = true
-	if w.start > cap(w.bytes)*3/4 { // append would copy a large block five times over
-		w.bytes = slices.Grow(w.bytes, min(3*w.start, blockBytes))
+	if w.start > cap(w.bytes)*3/4 && cap(w.bytes) < blockBytes { // append would grow it in small steps
+		w.bytes = slices.Grow(w.bytes, min(7*w.start, blockBytes-w.start+4<<10))
 	}
 	w.bytes = append(w.bytes, op[0])
 }
@@ -162,6 +162,9 @@ func newBlock(l *Layout, r *connect.Record, packed Packed) (*Block, error) {
 	origin := connect.Record{Topic: r.Topic, From: r.From, Offset: r.Offset, Time: r.Time}
 	return &Block{Layout: l, packed: packed, changes: countChanges(r), origin: origin}, nil
 }
+
+// Changes returns the number of changes that the block states, as far as it has room for them.
+func (b *Block) Changes() int { return int(min(b.changes, int64(len(b.packed)/2))) }
 
 // HasTexts reports whether common types come as PostgreSQL's texts, without values.
 func (b *Block) HasTexts() bool { return b.packed[blockHeadBytes-1] != 0 }

@@ -26,6 +26,7 @@ func (r *runner) inspect() {
 		if err != nil {
 			continue
 		}
+		pause = factsInterval
 		if plan.IsSink(p.Connector) {
 			topics, records := r.measureLag(p)
 			pause = topics.stretch(lagInterval)

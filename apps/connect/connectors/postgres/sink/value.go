@@ -29,6 +29,9 @@ type encoder struct {
 // appendField appends a field in COPY's text format.
 func (e encoder) appendField(dst []byte, c *column, f *dbsink.Field) (_ []byte, err error) {
 	start := len(dst)
+	if f.IsVerbatim {
+		return closeField(append(dst, f.Exact...), start)
+	}
 	e.isPhysical = e.storesPhysical(c, f.Schema)
 	e.Field = f
 	f.IsApproximate = f.Exact != nil && ((e.isPhysical && f.Value != nil) || e.dropsExact(c, f))
@@ -53,6 +56,11 @@ func (e encoder) appendField(dst []byte, c *column, f *dbsink.Field) (_ []byte, 
 	if err != nil {
 		return nil, err
 	}
+	return closeField(dst, start)
+}
+
+// closeField checks and escapes the text in dst[start:].
+func closeField(dst []byte, start int) ([]byte, error) {
 	if bytes.IndexByte(dst[start:], 0) >= 0 || !utf8.Valid(dst[start:]) {
 		return nil, errNoText
 	}
