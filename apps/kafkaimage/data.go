@@ -69,7 +69,8 @@ func (c *container) logDirectory(given map[string]string) (dir string, notes []s
 		notes = append(notes, fmt.Sprintf("log.dirs names several directories: all data is kept in %s", dir))
 	}
 	if unused := c.unusedVolume(dir); unused != "" {
-		notes = append(notes, fmt.Sprintf("the volume at %s stays empty, because log.dirs is %s: remove that setting, or the records go with the container", unused, dir))
+		notes = append(notes, fmt.Sprintf("the volume at %s stays empty, because log.dirs is %s: "+
+			"remove that setting, or the records go with the container", unused, dir))
 	}
 	return dir, notes, nil
 }

@@ -124,7 +124,8 @@ func TestToolsAgreeWithKafkas(t *testing.T) {
 		}
 		want := kafka.run(t, l.tool, l.in, on(kafkaBroker, kafkaArgs))
 		if normalized(l, got, isSameRelease) != normalized(l, want, isSameRelease) {
-			t.Errorf("line %d of seed %d: %s %q\nours: %d\n%s\nKafka's: %d\n%s\nour errors: %s", i, *seed, l.tool, ourArgs, got.code, got.out, want.code, want.out, problems)
+			t.Errorf("line %d of seed %d: %s %q\nours: %d\n%s\nKafka's: %d\n%s\nour errors: %s",
+				i, *seed, l.tool, ourArgs, got.code, got.out, want.code, want.out, problems)
 			continue
 		}
 		agreed++

@@ -35,9 +35,9 @@ var defaultsOf04 = map[string]string{
 	"snapshot.after.gaps":    "true",
 }
 
-// classesOf05 are the connectors whose defaults have changed in edition 0.6. A user's own connector
-// can have settings of the same names.
-var classesOf05 = []string{
+// databaseClasses are the connectors whose defaults have changed in edition 0.6, or are stored. A
+// user's own connector can have settings of the same names.
+var databaseClasses = []string{
 	"io.confluent.connect.jdbc.JdbcSinkConnector",
 	"io.debezium.connector.mysql.MySqlConnector",
 	"io.debezium.connector.postgresql.PostgresConnector",
@@ -55,12 +55,12 @@ var defaultsOf05 = map[string]string{
 	"topic.collisions":       "warn",
 }
 
-// EditionOf returns the edition of a name; empty if the name is new. stored are the settings that a
+// editionOf returns the edition of a name; empty if the name is new. stored are the settings that a
 // worker has stored, or nil.
 //
 // Without a sign of release 0.5.0, a connector that 0.4.0 may have created gets edition 0.4. That
 // refuses a doubtful value instead of overwriting a row, and reads a table after a gap.
-func (c *Catalog) EditionOf(stored map[string]string, origin state.Origin) state.Edition {
+func (c *Catalog) editionOf(stored map[string]string, origin state.Origin) state.Edition {
 	exists := stored != nil || origin.HasOffsets
 	switch isAfter03 := origin.IsAfter03 || IsMarked(stored); {
 	case c.LacksMark(stored): // 0.3.0 may have replaced a newer connector after a rollback
@@ -84,9 +84,9 @@ type Defaults struct {
 	stored  string
 }
 
-// DefaultsOf returns the defaults of a name, by the rules of [Catalog.EditionOf].
+// DefaultsOf returns the defaults of a name, by the rules of [Catalog.editionOf].
 func (c *Catalog) DefaultsOf(stored map[string]string, origin state.Origin) Defaults {
-	d := Defaults{edition: c.EditionOf(stored, origin)}
+	d := Defaults{edition: c.editionOf(stored, origin)}
 	if d.edition == state.Edition06 {
 		d.stored = origin.Defaults
 	}
@@ -127,7 +127,7 @@ func (d Defaults) Records(o *state.Offsets, name string) []*kgo.Record {
 
 // Apply returns a copy of settings that [Catalog.Plan] reads with these defaults.
 func (d Defaults) Apply(settings map[string]string) map[string]string {
-	all := WithEdition(settings, d.edition)
+	all := withEdition(settings, d.edition)
 	if d.stored != "" && strings.TrimSpace(settings[editionSetting]) == "" {
 		all[storedMark] = d.stored
 	}
@@ -139,8 +139,8 @@ func (c *Catalog) PlanAlike(settings map[string]string, a, b Defaults) bool {
 	return a.stored == b.stored && c.DescribeEdition(a.Apply(settings)) == c.DescribeEdition(b.Apply(settings))
 }
 
-// WithEdition returns a copy of settings that [Catalog.Plan] reads with an edition's defaults.
-func WithEdition(settings map[string]string, e state.Edition) map[string]string {
+// withEdition returns a copy of settings that [Catalog.Plan] reads with an edition's defaults.
+func withEdition(settings map[string]string, e state.Edition) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, settings)
 	all[editionMark] = string(e)
@@ -161,7 +161,7 @@ func OrdersKeysUnasked(settings map[string]string) bool {
 // withKeptDefaults returns a connector's own settings with the defaults of the edition in settings.
 func withKeptDefaults(class string, own []connect.Setting, settings map[string]string) []connect.Setting {
 	own = slices.Clone(own)
-	isEarlier := editionIn(settings) < state.Edition06 && slices.Contains(classesOf05, class)
+	isEarlier := editionIn(settings) < state.Edition06 && slices.Contains(databaseClasses, class)
 	for i, s := range own {
 		if value, differs := defaultsOf05[s.Name]; differs && isEarlier {
 			own[i].Default = value
@@ -188,7 +188,7 @@ func (c *Catalog) DescribeEdition(settings map[string]string) string {
 	if err != nil || strings.TrimSpace(settings[editionSetting]) != "" {
 		return ""
 	}
-	_, newestClass, _ := c.Resolve(WithEdition(settings, state.Edition06))
+	_, newestClass, _ := c.Resolve(withEdition(settings, state.Edition06))
 	newest, release := newestClass.Adapt(connector.Settings), "0.5.0"
 	var pairs []string
 	for i, s := range java.Adapt(withKeptDefaults(connector.Class, connector.Settings, settings)) {

@@ -31,7 +31,7 @@ func TestTheMarksOfEachReleaseGiveAnEdition(t *testing.T) {
 		"offsets of 0.5.0":  {marked, state.Origin{IsAfter03: true, HasOffsets: true, HasRulesOf05: true}, "0.5"},
 		"stored":            {marked, state.Origin{Stored: "0.4", IsAfter03: true, HasRulesOf05: true}, "0.4"},
 	} {
-		if got := catalog.EditionOf(c.stored, c.origin); got != c.want {
+		if got := catalog.editionOf(c.stored, c.origin); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
@@ -50,7 +50,7 @@ func TestAnEditionChoosesDefaults(t *testing.T) {
 		{"0.5", editionSetting, "", "true"},
 	} {
 		settings := sinkCatalog().Mark(map[string]string{"connector.class": "com.vendor.Sink", c.name: c.value})
-		_, java, err := sinkCatalog().Resolve(WithEdition(settings, c.edition))
+		_, java, err := sinkCatalog().Resolve(withEdition(settings, c.edition))
 		if err != nil || java.Defaults["trust.values"] != c.want {
 			t.Errorf("%+v: got %+v, %v", c, java, err)
 		}
@@ -61,9 +61,9 @@ func TestEarlierEditionsKeepTheDefaultsOfShortNames(t *testing.T) {
 	own := []connect.Setting{{Name: "snapshot.altered.scope", Default: "all"},
 		{Name: "topic.collisions", Default: "fail"}}
 	catalog := &Catalog{Connectors: []*connect.Connector{{Class: "Own", Settings: own},
-		{Class: classesOf05[1], Aliases: []string{"Short"}, Settings: own}}}
+		{Class: databaseClasses[1], Aliases: []string{"Short"}, Settings: own}}}
 	for edition, isKept := range map[state.Edition]bool{"0.3": true, "0.4": true, "0.5": true, "0.6": false} {
-		settings := WithEdition(map[string]string{"connector.class": "Own"}, edition)
+		settings := withEdition(map[string]string{"connector.class": "Own"}, edition)
 		if got := catalog.DescribeEdition(settings); got != "" {
 			t.Errorf("a user's connector in edition %s: %q", edition, got)
 		}

@@ -50,7 +50,7 @@ func storedDefaults(settings map[string]string) (all map[string]string) {
 // withStoredDefaults returns the settings of a built-in class with the defaults that are stored for
 // the connector. A user's own class can have settings of the same names.
 func withStoredDefaults(class string, own []connect.Setting, settings map[string]string) []connect.Setting {
-	if !slices.Contains(classesOf05, class) && !strings.HasPrefix(class, "org.apache.kafka.connect.transforms.") {
+	if !slices.Contains(databaseClasses, class) && !strings.HasPrefix(class, "org.apache.kafka.connect.transforms.") {
 		return own
 	}
 	return (&connect.JavaClass{Defaults: storedDefaults(settings)}).Adapt(own)

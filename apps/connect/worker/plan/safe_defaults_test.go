@@ -12,7 +12,7 @@ func TestStoredDefaultsSuitTheConnector(t *testing.T) {
 	const outbox = " transforms=o transforms.o.type=EventRouter"
 	catalog := testCatalog()
 	capture := *catalog.Connectors[0]
-	capture.Class = classesOf05[2]
+	capture.Class = databaseClasses[2]
 	capture.Aliases = []string{"PostgresConnector"}
 	capture.Java = []connect.JavaClass{{Name: capture.Class}}
 	capture.Settings = connect.Ignored("snapshot.altered.tables", "table.sync")
