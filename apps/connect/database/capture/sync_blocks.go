@@ -8,10 +8,6 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// textTypes are the types of PostgreSQL whose texts mean the same in a copy with wide types.
-var textTypes = []string{"bool", "int2", "int4", "int8", "float4", "float8", "numeric", "text", "bpchar", "uuid",
-	"json", "jsonb", "date", "timestamp", "timestamptz"}
-
 // packing maps the rows of a [Table] to the columns of a shape.
 type packing struct {
 	table *Table
@@ -39,7 +35,7 @@ func newPacking(t *Table, shape *tablesync.Shape, hasTexts bool) *packing {
 		return p
 	}
 	for field, i := range t.Fields {
-		isText := hasTexts && t.Columns[i].hide == nil && slices.Contains(textTypes, shape.Columns[field].Type)
+		isText := hasTexts && t.Columns[i].hide == nil && shape.Columns[field].PassesAsText()
 		p.row = append(p.row, packedColumn{t.Columns[i], i, isText})
 	}
 	for _, field := range shape.KeyPlaces() {

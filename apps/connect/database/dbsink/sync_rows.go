@@ -42,8 +42,9 @@ func newSyncRows(c *syncCopy, t *Table, stated *tablesync.Shape) *syncRows {
 	}
 	present := s.sql.Layout(t).Types
 	for _, column := range stated.Columns {
-		isKept := c.stored.KeepsTypes && !column.AsText && column.Stored != "" && column.Remark == ""
-		w.hasSourceType = append(w.hasSourceType, isKept && present[column.Name] == column.Stored)
+		isKept := c.stored.KeepsTypes && column.PassesAsText() && !column.AsText && column.Remark == ""
+		isPresent := column.Stored != "" && present[column.Name] == column.Stored
+		w.hasSourceType = append(w.hasSourceType, isKept && isPresent)
 		if column.AsText && column.Stored != "" {
 			w.asBytes[column.Name] = true
 		}

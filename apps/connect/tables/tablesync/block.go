@@ -39,6 +39,13 @@ func IsBlock(r *connect.Record) bool { return header(r, BlockHeader) != nil }
 var ErrBlock = errors.New("it is a block of rows, which only a sink with " + SettingName + " reads: give the source " +
 	FormatSetting + "=" + Events)
 
+// textTypes are the types of PostgreSQL whose texts mean the same in a copy with wide types.
+var textTypes = []string{"bool", "int2", "int4", "int8", "float4", "float8", "numeric", "text", "bpchar", "uuid",
+	"json", "jsonb", "date", "timestamp", "timestamptz"}
+
+// PassesAsText reports whether the column's cells are PostgreSQL's texts in a block with [Texts].
+func (c *Column) PassesAsText() bool { return slices.Contains(textTypes, c.Type) }
+
 // Cell is a column's value in a block.
 type Cell struct {
 	Value any
@@ -156,6 +163,9 @@ type Change struct {
 }
 
 func newBlock(l *Layout, r *connect.Record, packed Packed) (*Block, error) {
+	if len(packed) > 2*blockBytes { // its changes would take far more memory than their bytes
+		return nil, Mismatch("a block of rows is larger than any source writes")
+	}
 	if len(packed) < blockHeadBytes || binary.BigEndian.Uint32(packed) != l.checksum {
 		return nil, Mismatch("a block of rows lacks the columns that the source has stated")
 	}

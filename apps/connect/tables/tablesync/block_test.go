@@ -141,6 +141,20 @@ func TestDamagedBlocksAskForAGeneration(t *testing.T) {
 	}
 }
 
+func TestAHugeBlockIsNotRead(t *testing.T) {
+	shape := &Shape{Columns: []Column{{Name: "a", Schema: connect.String("").Schema}}}
+	w, record := NewBlockWriter(shape, 0, false), &connect.Record{}
+	for range blockBytes {
+		w.Begin(cdc.Read)
+		w.AddValue(nil, nil)
+		w.End(true)
+	}
+	w.Seal(record)
+	if changes, err := readBlock(shape, record); err == nil || changes != nil {
+		t.Errorf("got %d changes and %v", len(changes), err)
+	}
+}
+
 func TestBlocksLeaveOddValuesToEvents(t *testing.T) {
 	text := connect.String("").Schema
 	w := NewBlockWriter(&Shape{Columns: []Column{{Name: "a", Schema: text}}}, 0, false)
