@@ -198,6 +198,7 @@ func TestBlocksInATarget(t *testing.T) {
 	const notes = "SELECT extract(day FROM at), note FROM items ORDER BY 1"
 	const stored = "SELECT state::json ->> 'sequence' FROM troupe_sync_state"
 	const keys = "SELECT count(*) FROM pg_constraint WHERE conname LIKE 'troupe_sync_%_1_pkey'"
+	const asides = "SELECT tablename FROM pg_tables WHERE tablename ~ '^troupe_sync_.{20}_'"
 	targets := startServer(t, "postgres")
 	t.Run("rows that were sent twice precede the key", func(t *testing.T) {
 		target := targets(t)
@@ -225,6 +226,36 @@ func TestBlocksInATarget(t *testing.T) {
 		awaitRows(t, sink, target, keys, "1")
 		f.mark(tablesync.Marker{Kind: tablesync.End})
 		awaitRows(t, sink, target, notes, "2|new, 3|c, 4|d")
+	})
+	t.Run("a truncated generation is not published", func(t *testing.T) {
+		target := targets(t)
+		f, sink := newForger(t, target)
+		f.block(true, "r1a")
+		sink.start()
+		awaitRows(t, sink, target, stored, "1")
+		target.run(t, "TRUNCATE "+target.run(t, asides))
+		f.block(true, "r2b")
+		f.mark(tablesync.Marker{Kind: tablesync.End})
+		wait.Until(t, patience, "the cause", func() bool { return strings.Contains(sink.output(), "was truncated") })
+		awaitRows(t, sink, target, "SELECT to_regclass('items')", "NULL")
+	})
+	t.Run("a generation that a dump has locked is dropped later", func(t *testing.T) {
+		target := targets(t)
+		f, sink := newForger(t, target)
+		f.mark(tablesync.Marker{Kind: tablesync.End})
+		sink.start()
+		awaitRows(t, sink, target, "SELECT count(*) FROM items", "0")
+		f.at = tablesync.Position{Generation: 2}
+		f.mark(tablesync.Marker{Kind: tablesync.Begin, Shape: f.shape})
+		f.block(true, "r1a", "r2b")
+		awaitRows(t, sink, target, stored, "2")
+		aside := target.run(t, asides)
+		target.run(t, "BEGIN; LOCK "+aside+" IN ACCESS SHARE MODE")
+		f.mark(tablesync.Marker{Kind: tablesync.End})
+		f.block(true, "c3c")
+		awaitRows(t, sink, target, notes, "1|a, 2|b, 3|c")
+		target.run(t, "COMMIT")
+		awaitRows(t, sink, target, asides, "")
 	})
 	t.Run("a key has two spellings", func(t *testing.T) {
 		target := targets(t)

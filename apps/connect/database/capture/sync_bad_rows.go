@@ -41,6 +41,8 @@ type outcome struct {
 	fault string
 	// isChange is set if the bad row is from the stream. The table may no longer have it.
 	isChange bool
+	// isBlock is set if the topic takes no block, so no row is to blame.
+	isBlock bool
 }
 
 func badRow(r *connect.Record, generation int64, reason error) outcome {
@@ -48,8 +50,11 @@ func badRow(r *connect.Record, generation int64, reason error) outcome {
 	if r.Key.Value != nil && r.Value.Value != nil {
 		row = tablesync.DescribeRow(r)
 	}
-	c := cdc.Parse(r)
-	return outcome{topic: r.Topic, generation: generation, isChange: c.IsEvent && c.Op != cdc.Read,
+	c, isBlock := cdc.Parse(r), tablesync.IsBlock(r)
+	if isBlock {
+		row = "a block of rows"
+	}
+	return outcome{topic: r.Topic, generation: generation, isChange: c.IsEvent && c.Op != cdc.Read, isBlock: isBlock,
 		fault: fmt.Sprintf("%s cannot be synced: %s", row, text.Clip(reason.Error(), 400))}
 }
 
@@ -101,6 +106,8 @@ func (s *Sync) applyOutcome(o outcome) {
 		s.changed[t] = true
 	case o.isChange:
 		s.Outdate(t, o.fault)
+	case o.isBlock:
+		s.holdTable(t, o.fault+", or set "+tablesync.FormatSetting+"="+tablesync.Events, true)
 	default:
 		s.holdTable(t, o.fault+"; change or delete that row, or exclude the table: it is tried again by itself, "+
 			"and at once after troupe table reread", true)

@@ -79,8 +79,12 @@ func (c *syncCopy) describeCurrent(ctx context.Context) (t *Table, err error) {
 	if t == nil && err == nil {
 		err = tablesync.Mismatch("its copy was dropped")
 	}
-	if err == nil && c.stored.Stage == tablesync.Published {
-		err = c.checkIdentity(ctx, t)
+	switch {
+	case err != nil, c.isRenamed:
+	case c.stored.Stage == tablesync.Published:
+		err = c.checkIdentity(ctx, t, &c.stored.Live)
+	default:
+		err = c.checkIdentity(ctx, t, &c.stored.Aside)
 	}
 	return t, err
 }
@@ -104,6 +108,9 @@ func (c *syncCopy) open(ctx context.Context) (none tablesync.State, err error) {
 	c.isRenamed = c.stored.Stage == tablesync.Complete && strings.Contains(comment, ownComment(c.stored.Generation))
 	if err == nil {
 		_, err = c.describeCurrent(ctx)
+	}
+	if err == nil && c.stored.Stage == tablesync.Published {
+		err = c.dropAside(ctx, c.stored.Generation, false)
 	}
 	_, isGone := errors.AsType[tablesync.Mismatch](err)
 	if current == nil || (isGone && isPrepared(comment)) { // the sink's own table is gone
@@ -146,10 +153,15 @@ func (c *syncCopy) Begin(ctx context.Context, state tablesync.State) error {
 	if err := c.fence(ctx); err != nil {
 		return err
 	}
-	if err := c.dropAside(ctx, state.Generation); err != nil {
+	if err := c.dropAside(ctx, state.Generation, true); err != nil {
 		return err
 	}
 	if err := c.createAside(ctx, state); err != nil {
+		return s.confine(err)
+	}
+	aside := c.asideName(state.Generation)
+	c.stored.Aside = Identity{}
+	if err := c.checkIdentity(ctx, &Table{Name: aside, SQL: s.sql.Quote(aside)}, &c.stored.Aside); err != nil {
 		return s.confine(err)
 	}
 	owned := c.stored.Owned
@@ -213,9 +225,9 @@ func columnNames(shape *tablesync.Shape) (names []string) {
 	return names
 }
 
-// dropAside drops the tables of the generations up to one. A locked table of an earlier generation
-// stays for the next call.
-func (c *syncCopy) dropAside(ctx context.Context, last int64) error {
+// dropAside drops the tables of the generations up to one. A locked table stays for the next idle
+// check, unless the caller needs the last one's name.
+func (c *syncCopy) dropAside(ctx context.Context, last int64, needsName bool) error {
 	sql := c.target.sql
 	pattern := strings.ReplaceAll(c.asidePrefix(), "_", "!_") + "%" // a fixed beginning can use an index
 	rows, err := sql.Query(ctx, "SELECT table_name FROM information_schema.tables WHERE table_schema = "+
@@ -227,9 +239,13 @@ func (c *syncCopy) dropAside(ctx context.Context, last int64) error {
 			continue
 		}
 		err = sql.Alter(ctx, "DROP TABLE IF EXISTS "+sql.Quote(TableName{c.name.Schema, row[0]}))
-		if err != nil && (generation == last || sql.Classify(err) == Outage) {
+		if err == nil {
+			continue
+		}
+		if (needsName && generation == last) || sql.Classify(err) == Outage {
 			return err
 		}
+		c.version = ""
 	}
 	return err
 }
@@ -268,7 +284,7 @@ func (c *syncCopy) Publish(ctx context.Context, state tablesync.State) error {
 	if err := c.fence(ctx); err != nil { // it stores the identity
 		return err
 	}
-	return c.dropAside(ctx, state.Generation)
+	return c.dropAside(ctx, state.Generation, false)
 }
 
 // allowChanges prepares the published table for the deletion of its rows.

@@ -20,6 +20,8 @@ type syncState struct {
 	Owned []string `json:"owned"`
 	// Live identifies the published table.
 	Live Identity `json:"live"`
+	// Aside identifies the table of an unpublished generation. Release 0.6.0 ignores it.
+	Aside Identity `json:"aside,omitzero"`
 	// KeepsTypes is set if the columns get the source's types. Release 0.6.0 has only wide types.
 	KeepsTypes bool `json:"keeps_types,omitempty"`
 
@@ -86,6 +88,7 @@ func (c *syncCopy) store(ctx context.Context, state tablesync.State, owned []str
 	next.version++
 	if state.Stage == tablesync.Published && c.stored.Stage != tablesync.Published {
 		next.Live = Identity{}
+		next.Aside = Identity{}
 	}
 	encoded, err := json.Marshal(next)
 	if err != nil {
@@ -124,16 +127,17 @@ func (c *syncCopy) fence(ctx context.Context) error {
 	return c.store(ctx, c.stored.State, c.stored.Owned, nil)
 }
 
-// checkIdentity returns a mismatch if the published table was truncated, or restored by itself.
-func (c *syncCopy) checkIdentity(ctx context.Context, live *Table) error {
-	now, err := c.target.sql.Identify(ctx, live)
+// checkIdentity returns a mismatch if a table was truncated, or restored by itself. Otherwise it
+// updates the known identity.
+func (c *syncCopy) checkIdentity(ctx context.Context, t *Table, known *Identity) error {
+	now, err := c.target.sql.Identify(ctx, t)
 	if err != nil || now.Instance == "" {
 		return err
 	}
 	now.Basis = digest(now.Basis)
-	if now.Basis == c.stored.Live.Basis && now.Instance != c.stored.Live.Instance {
+	if now.Basis == known.Basis && now.Instance != known.Instance {
 		return tablesync.Mismatch("its copy was truncated, rebuilt or restored")
 	}
-	c.stored.Live = now
+	*known = now
 	return nil
 }
