@@ -11,6 +11,19 @@ import (
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
+// A round makes the commits of many partitions durable with one write and one sync of the journal.
+// Their batches are already in the logs' files, but only in the page cache. One journal round runs
+// at a time, and commits that arrive meanwhile wait for the next. The plan can instead give a
+// partition with a large backlog a direct round, which syncs its own files.
+//
+// The invariant is: a commit is answered only after its round has been synced, and a partition is
+// in one round at a time, so its commits become durable in their order.
+//
+// For example, the power fails after a round was answered. The logs' files may lack its batches,
+// and the next start replays them from the journal. If the power fails before the sync, the batches
+// may or may not survive, but no producer has got an acknowledgement. If the journal's write fails,
+// it is not repeated: see [Disk.fallBack].
+
 // round is the running write of the journal. The next round reuses its memory.
 type round struct {
 	// running is set while offloaded work uses the journal.

@@ -7,9 +7,20 @@ import (
 	"github.com/troupe-broker/troupe/sdk/streams/internal/window"
 )
 
-// slidingWindows keeps a window.Piece wherever the records in a key's window change. A record
-// splits the pieces where it enters and leaves, and is added to those between. So no record is
-// stored, and aggregates are never merged. The agenda has an entry for each window, with the
+// A sliding window can start at any millisecond, but the records in it change only where one enters
+// or leaves. So the store has a piece for each such start, and the invariant is: a piece has the
+// aggregate of every window that starts from it up to the next piece. No record is stored, and
+// aggregates are never merged.
+//
+// For example, take windows of 10 ms that count. A record at 100 makes the pieces 90 (count 1) and
+// 101 (empty). A record at 104 splits them at 94 and 105, and is added to those between: 90 has 1,
+// 94 has 2, 101 has 1, and 105 is empty. Had the piece at 94 begun empty instead of as a copy of
+// 90, its window would lack the first record.
+//
+// The pieces are committed in the transaction that has the input's offset. After a crash in the
+// middle of an update, the store returns to the last commit, and the record is added once.
+
+// slidingWindows keeps the pieces of each key. The agenda has an entry for each window, with the
 // record's key.
 type slidingWindows[K, V, A any] struct {
 	*windowStore[K, V, A]

@@ -14,9 +14,21 @@ const (
 	earlyBatchExpiry = 10 * time.Second
 )
 
-// earlyBatches has a connection's first batches that no replica has answered. That of a new topic
-// may not have existed yet. It would take the next batch for its producer's first, and then refuse
-// the repeated one for good.
+// An idempotent producer has several batches in flight, and a replica accepts any sequence number
+// from a producer that it does not know. The invariant is: a replica that does not know a producer
+// takes none of its batches while an earlier batch on the same connection is unanswered.
+//
+// For example, a topic has just been created. The batch with sequence 0 arrives before this node
+// knows the topic, and is refused. The batch with sequence 5 arrives a moment later. If the replica
+// took it, the retry of 0 would get OUT_OF_ORDER_SEQUENCE_NUMBER, and its records would be lost. So
+// the connection marks the second batch with Follows. The replica refuses it with an error that
+// clients retry, and the producer sends both again in order.
+//
+// Nothing here is stored. A crash also ends the connection, and the producer then sends all its
+// unanswered batches again from the first.
+
+// earlyBatches has, for each producer of a connection, the first batch that no replica has
+// answered.
 type earlyBatches struct {
 	sequences map[earlyKey]int32
 	until     time.Time

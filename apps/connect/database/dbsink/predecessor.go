@@ -8,8 +8,19 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// predecessor is the row of offsets that a lineage has replaced; zero if it had no record. A
-// database that goes back behind it has lost rows that the lineage would not read again.
+// A lineage is one run of offsets in a partition. A new one begins when an operator sets the
+// offset, or when the topic is created again. The database has one row of offsets for each
+// partition, and the sink usually repairs a restored database by reading again from that row.
+//
+// The sink cannot read an earlier lineage again. So the checkpoint remembers the row that its
+// lineage has replaced, and the invariant is: the database has the current lineage, or that row at
+// no lower offset. Otherwise the task fails.
+//
+// For example, the sink has stored offset 500, and an operator sets it to 900. The database is then
+// restored to a backup whose row has 300. Continuing at 900 would leave out the records from 300 to
+// 499 in silence. The checkpoint has 500 as its predecessor, so the task stops and names 300.
+
+// predecessor is the row of offsets that a lineage has replaced. It is zero if that had no record.
 type predecessor struct {
 	lineage string
 	next    int64

@@ -23,17 +23,29 @@ const (
 // note is the State of a table's checkpoint.
 type note struct {
 	Name Name `json:"name,omitzero"`
-	// Linked is the checksum of the latest stored record that the sink has read in this log. Restored
-	// brokers give the same positions to other records.
-	Linked uint32 `json:"linked,omitempty"`
-	// Void is the latest generation that cannot be continued, and Cause is the reason.
-	Void  int64  `json:"void,omitempty"`
-	Cause string `json:"cause,omitempty"`
+	// Verified is the checksum of the latest stored record that the sink has read in this log.
+	// Restored brokers give the same positions to other records.
+	Verified uint32 `json:"linked,omitempty"`
+	// Abandoned is the latest generation that cannot be continued, and Cause is the reason.
+	Abandoned int64  `json:"void,omitempty"`
+	Cause     string `json:"cause,omitempty"`
 	// IsRefused is set if another reading would end the same way, so the sink asks for none.
 	IsRefused bool `json:"refused,omitempty"`
 	// Texts has the [Column.Form] of each column that has had a [Misfit].
 	Texts map[string]string `json:"texts,omitempty"`
 }
+
+// The invariant of a follower is: the target has a prefix of one generation, and stores the
+// position and the checksum of its last record in the same transaction as the rows. A record is
+// applied only if it directly follows that position. The task's checkpoint only says where reading
+// begins.
+//
+// For example, the sink commits the rows up to 7.50 and crashes before its checkpoint, which is
+// still at 7.40. It reads 7.41 to 7.49 again and skips them. At 7.50 the checksum matches, which
+// shows that the log is still the same, and 7.51 is applied. If the brokers were restored
+// meanwhile, another record can be at 7.50, or retention can have deleted 7.51. The follower then
+// abandons generation 7 and asks the source for the next. Readers keep the old rows until that is
+// complete.
 
 // follower applies the records of one table. Its [standing] decides, and it does the work.
 type follower struct {
@@ -49,19 +61,19 @@ type follower struct {
 	layout *Layout
 	// obstacle keeps a complete generation from being published.
 	obstacle string
-	// requested is the Void of the latest request.
+	// requested is the Abandoned of the latest request.
 	requested   int64
 	requestedAt time.Time
 	progress    progress
 }
 
-// void gives up the generations so far. The first cause stays.
-func (f *follower) void(cause string, isRefused bool) {
+// abandon gives up the generations so far. The first cause stays.
+func (f *follower) abandon(cause string, isRefused bool) {
 	latest := max(f.state.Generation, f.seen.Generation, 1)
-	if f.note.Void >= latest {
+	if f.note.Abandoned >= latest {
 		return
 	}
-	f.note.Void = latest
+	f.note.Abandoned = latest
 	f.note.Cause = text.Clip(cause, 600)
 	f.note.IsRefused = isRefused
 	f.task.Log.Warn("a synced table has to be read again", "topic", f.topic, "cause", f.note.Cause)
@@ -71,7 +83,7 @@ func (f *follower) takeRecord(ctx context.Context, r *connect.Record) error {
 	at, m, err := ReadMarks(r)
 	if err != nil {
 		if err != ErrUnmarked || cdc.Parse(r).IsEvent {
-			f.void(err.Error(), false)
+			f.abandon(err.Error(), false)
 		}
 		return nil
 	}
@@ -87,12 +99,12 @@ func (f *follower) takeRecord(ctx context.Context, r *connect.Record) error {
 		return nil
 	}
 	switch f.decideRecord(at, countChanges(r), r.Checksum, m) {
-	case linkRecord:
-		f.note.Linked = r.Checksum
-	case voidMissed:
-		f.void(causeMissed, false)
-	case voidAhead:
-		f.void(causeAhead, false)
+	case verifyRecord:
+		f.note.Verified = r.Checksum
+	case abandonMissed:
+		f.abandon(causeMissed, false)
+	case abandonAhead:
+		f.abandon(causeAhead, false)
 	case beginCopy:
 		return f.beginCopy(ctx, r, m)
 	case applyRecord:
@@ -117,7 +129,7 @@ func (f *follower) beginCopy(ctx context.Context, r *connect.Record, m *Marker) 
 	if last.Generation <= f.seen.Generation {
 		return f.applyRecord(ctx, r, m)
 	}
-	f.note.Void = last.Generation - 1
+	f.note.Abandoned = last.Generation - 1
 	f.note.Cause = "the sink skips to the latest generation"
 	f.note.IsRefused = false
 	return nil
@@ -138,7 +150,7 @@ func (f *follower) applyRecord(ctx context.Context, r *connect.Record, m *Marker
 	f.state.Position = f.seen
 	f.state.Checksum = r.Checksum
 	if m != nil && m.Kind != End {
-		f.note.Linked = r.Checksum
+		f.note.Verified = r.Checksum
 		return f.applyShape(ctx, m)
 	}
 	if f.pendingFrom < 0 {
@@ -215,7 +227,7 @@ func (f *follower) commit(ctx context.Context, isUrgent bool) error {
 	isStored, err := f.table.Commit(ctx, f.state, isUrgent)
 	if isStored && err == nil {
 		f.pendingFrom = -1
-		f.note.Linked = f.state.Checksum
+		f.note.Verified = f.state.Checksum
 	}
 	return err
 }
@@ -264,7 +276,7 @@ func (f *follower) checkCopy(ctx context.Context) error {
 	}
 	if f.table != nil && f.lacksRecords(before) {
 		f.seen.Generation = max(f.seen.Generation, before.Generation)
-		f.void(causeMissed, false)
+		f.abandon(causeMissed, false)
 	}
 	return nil
 }
@@ -305,7 +317,7 @@ func (f *follower) contain(ctx context.Context, err error) error {
 	if isMisfit {
 		isRefusal = !f.storeAsText(misfit.Column)
 	}
-	f.void(err.Error(), isRefusal)
+	f.abandon(err.Error(), isRefusal)
 	return f.reopen(ctx)
 }
 
@@ -347,7 +359,7 @@ func (f *follower) reopen(ctx context.Context) error {
 	f.table = table
 	f.state = state
 	f.dueAt = time.Time{}
-	if state.Stage != Complete || f.isVoid() {
+	if state.Stage != Complete || f.isAbandoned() {
 		f.dueAt = nextIdleCheck(time.Now())
 	}
 	return nil
@@ -369,11 +381,11 @@ func (f *follower) closeTable() {
 
 // nextRequest returns the request for a new generation, if one is due.
 func (f *follower) nextRequest(now time.Time) (Request, bool) {
-	isRecent := f.requested == f.note.Void && now.Sub(f.requestedAt) < requestInterval
-	if f.table == nil || !f.isVoid() || f.note.IsRefused || isRecent {
+	isRecent := f.requested == f.note.Abandoned && now.Sub(f.requestedAt) < requestInterval
+	if f.table == nil || !f.isAbandoned() || f.note.IsRefused || isRecent {
 		return Request{}, false
 	}
-	f.requested = f.note.Void
+	f.requested = f.note.Abandoned
 	f.requestedAt = now
-	return Request{Topic: f.topic, After: f.note.Void, Cause: f.note.Cause}, true
+	return Request{Topic: f.topic, After: f.note.Abandoned, Cause: f.note.Cause}, true
 }

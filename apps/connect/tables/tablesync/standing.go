@@ -24,11 +24,12 @@ type step string
 
 const (
 	doNothing step = "nothing"
-	// linkRecord notes that this log has the latest stored record.
-	linkRecord step = "link"
-	// voidMissed and voidAhead give up the generation, since the target has fewer or other records.
-	voidMissed step = "missed"
-	voidAhead  step = "ahead"
+	// verifyRecord notes that this log has the latest stored record.
+	verifyRecord step = "verify"
+	// abandonMissed and abandonAhead give up the generation, since the target has fewer or other
+	// records.
+	abandonMissed step = "missed"
+	abandonAhead  step = "ahead"
 	// beginCopy begins the first generation in the target.
 	beginCopy         step = "begin"
 	applyRecord       step = "apply"
@@ -36,33 +37,35 @@ const (
 	checkCopy         step = "check"
 )
 
-func (s *standing) isVoid() bool { return s.note.Void > 0 && s.state.Generation <= s.note.Void }
+func (s *standing) isAbandoned() bool {
+	return s.note.Abandoned > 0 && s.state.Generation <= s.note.Abandoned
+}
 
 // decideRecord takes a record of an open table, whose last change is at a position. m can be nil.
 // It applies only the record that directly follows the state, or one that begins a later
 // generation. So the target always has a prefix of a generation.
 func (s *standing) decideRecord(at Position, changes int64, checksum uint32, m *Marker) step {
-	isLinked := s.pendingFrom >= 0 || s.note.Linked == s.state.Checksum || s.state.Generation == 0
+	isVerified := s.pendingFrom >= 0 || s.note.Verified == s.state.Checksum || s.state.Generation == 0
 	isNotice, isBegin := m != nil && m.Kind == Notice, m != nil && m.Kind == Begin
 	switch order := at.Compare(s.state.Position); {
-	case isNotice && (order > 0 || (order == 0 && !isLinked)):
-		return voidMissed
+	case isNotice && (order > 0 || (order == 0 && !isVerified)):
+		return abandonMissed
 	case isNotice && order < 0 && slices.Contains(m.Probes, s.probe):
-		return voidAhead
+		return abandonAhead
 	case isNotice:
 		return doNothing
 	case order == 0 && checksum != s.state.Checksum:
-		return voidAhead
+		return abandonAhead
 	case order == 0:
-		return linkRecord
-	case order < 0, at.Generation <= s.note.Void:
+		return verifyRecord
+	case order < 0, at.Generation <= s.note.Abandoned:
 		return doNothing
 	case isBegin && s.state.Generation == 0:
 		return beginCopy
-	case isBegin, isLinked && at == Position{s.state.Generation, s.state.Sequence + changes}:
+	case isBegin, isVerified && at == Position{s.state.Generation, s.state.Sequence + changes}:
 		return applyRecord
 	}
-	return voidMissed
+	return abandonMissed
 }
 
 // flushFacts describe a table at the beginning of a flush.
@@ -78,7 +81,7 @@ func (s *standing) decideFlush(table flushFacts, now time.Time) step {
 	switch {
 	case now.Before(s.dueAt):
 		return doNothing
-	case table.isOpen && s.state.Stage == Complete && !s.isVoid():
+	case table.isOpen && s.state.Stage == Complete && !s.isAbandoned():
 		return publishGeneration
 	case table.hadChanges, table.isOpen && now.Sub(table.readAt) < retryInterval:
 		return doNothing

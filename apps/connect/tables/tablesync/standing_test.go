@@ -12,8 +12,8 @@ func standingAt(stage Stage, n note) *standing {
 }
 
 func TestOnlyTheNextRecordIsApplied(t *testing.T) {
-	linked, unlinked := standingAt(Published, note{Linked: 7}), standingAt(Published, note{})
-	void, empty := standingAt(Published, note{Linked: 7, Void: 6}), &standing{pendingFrom: -1}
+	linked, unlinked := standingAt(Published, note{Verified: 7}), standingAt(Published, note{})
+	void, empty := standingAt(Published, note{Verified: 7, Abandoned: 6}), &standing{pendingFrom: -1}
 	pending := standingAt(Published, note{})
 	pending.pendingFrom = 0
 	begin, end := &Marker{Kind: Begin}, &Marker{Kind: End}
@@ -28,25 +28,25 @@ func TestOnlyTheNextRecordIsApplied(t *testing.T) {
 		"the next row":                {linked, Position{5, 4}, 1, nil, applyRecord},
 		"the next marker":             {linked, Position{5, 4}, 1, end, applyRecord},
 		"the next after pending rows": {pending, Position{5, 4}, 1, nil, applyRecord},
-		"the next in another log":     {unlinked, Position{5, 4}, 1, nil, voidMissed},
-		"a row after a gap":           {linked, Position{5, 5}, 1, nil, voidMissed},
-		"an end after a gap":          {linked, Position{5, 5}, 1, end, voidMissed},
-		"a row without its beginning": {linked, Position{6, 1}, 1, nil, voidMissed},
+		"the next in another log":     {unlinked, Position{5, 4}, 1, nil, abandonMissed},
+		"a row after a gap":           {linked, Position{5, 5}, 1, nil, abandonMissed},
+		"an end after a gap":          {linked, Position{5, 5}, 1, end, abandonMissed},
+		"a row without its beginning": {linked, Position{6, 1}, 1, nil, abandonMissed},
 		"an earlier row":              {linked, Position{5, 2}, 1, nil, doNothing},
-		"the stored row":              {unlinked, Position{5, 3}, 7, nil, linkRecord},
-		"another row in its place":    {linked, Position{5, 3}, 1, nil, voidAhead},
+		"the stored row":              {unlinked, Position{5, 3}, 7, nil, verifyRecord},
+		"another row in its place":    {linked, Position{5, 3}, 1, nil, abandonAhead},
 		"a later generation":          {unlinked, Position{6, 0}, 1, begin, applyRecord},
 		"an earlier generation":       {linked, Position{4, 0}, 1, begin, doNothing},
 		"the first generation":        {empty, Position{5, 0}, 1, begin, beginCopy},
-		"a row without a copy":        {empty, Position{5, 1}, 1, nil, voidMissed},
+		"a row without a copy":        {empty, Position{5, 1}, 1, nil, abandonMissed},
 		"a void row":                  {void, Position{5, 4}, 1, nil, doNothing},
 		"a void generation":           {void, Position{6, 0}, 1, begin, doNothing},
 		"the generation after those":  {void, Position{7, 0}, 1, begin, applyRecord},
 		"a notice at the state":       {linked, Position{5, 3}, 1, notice("own"), doNothing},
-		"a notice in another log":     {unlinked, Position{5, 3}, 1, notice(), voidMissed},
-		"a notice after a lost row":   {linked, Position{5, 4}, 1, notice(), voidMissed},
+		"a notice in another log":     {unlinked, Position{5, 3}, 1, notice(), abandonMissed},
+		"a notice after a lost row":   {linked, Position{5, 4}, 1, notice(), abandonMissed},
 		"an old notice":               {linked, Position{5, 2}, 1, notice("other"), doNothing},
-		"a source that is behind":     {linked, Position{5, 2}, 1, notice("other", "own"), voidAhead},
+		"a source that is behind":     {linked, Position{5, 2}, 1, notice("other", "own"), abandonAhead},
 	} {
 		if got := c.decideRecord(c.at, 1, c.checksum, c.marker); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
@@ -70,7 +70,7 @@ func TestAFlushPublishesOrChecksOnlyWhenDue(t *testing.T) {
 		"a copy with recent records": {published, flushFacts{isOpen: true, readAt: now}, doNothing},
 		"a refused copy":             {complete, flushFacts{readAt: now}, checkCopy},
 		"a complete generation":      {complete, busy, publishGeneration},
-		"a void generation":          {standingAt(Complete, note{Void: 5}), idle, checkCopy},
+		"a void generation":          {standingAt(Complete, note{Abandoned: 5}), idle, checkCopy},
 		"soon after an obstacle":     {waiting, idle, doNothing},
 	} {
 		if got := c.decideFlush(c.table, now); got != c.want {

@@ -41,7 +41,7 @@ func (p *progress) observe(r *connect.Record, m *Marker) {
 
 func (f *follower) report(report func(name, value string)) {
 	p := &f.progress
-	if f.note.Name == (Name{}) && f.note.Void == 0 && f.seen == (Position{}) { // no table's topic
+	if f.note.Name == (Name{}) && f.note.Abandoned == 0 && f.seen == (Position{}) { // no table's topic
 		return
 	}
 	s := tablestatus.Sync{Name: f.topic, Since: p.changedAt}
@@ -78,7 +78,7 @@ func (f *follower) report(report func(name, value string)) {
 func (f *follower) isQuiet(now time.Time) bool {
 	p := &f.progress
 	return !p.hasNew && f.pendingFrom < 0 && now.Before(f.dueAt) && p.reported.Phase == tablestatus.Following &&
-		p.reported.Since.IsZero() && !f.isVoid() && f.table != nil
+		p.reported.Since.IsZero() && !f.isAbandoned() && f.table != nil
 }
 
 // phase returns the table's phase in the target, with its cause.
@@ -88,11 +88,11 @@ func (f *follower) phase() (tablestatus.Phase, string) {
 		return tablestatus.Stopped, f.refusal
 	case source.Phase == tablestatus.Stopped, source.Phase == tablestatus.Dropped:
 		return source.Phase, source.Cause
-	case f.isVoid() && f.note.IsRefused:
+	case f.isAbandoned() && f.note.IsRefused:
 		return tablestatus.Stopped, f.note.Cause + "; once that is fixed, run troupe table reread"
-	case f.isVoid() && f.note.Cause == ErrUnmarked.Error():
+	case f.isAbandoned() && f.note.Cause == ErrUnmarked.Error():
 		return tablestatus.Stopped, f.note.Cause
-	case f.isVoid():
+	case f.isAbandoned():
 		return tablestatus.Waiting, f.note.Cause + "; if the source does not read it again, run troupe table reread"
 	case source.Phase == tablestatus.Waiting:
 		return source.Phase, source.Cause
