@@ -298,7 +298,8 @@ func (f *follower) refresh(ctx context.Context) error {
 	return nil
 }
 
-// nextIdleCheck gives all tables the same time, so that a target can check them with one query.
+// nextIdleCheck gives all unchanged tables the same time, so that one query checks them. Tables
+// that must be opened again keep their own times, or they would hold up the sink all at once.
 func nextIdleCheck(now time.Time) time.Time {
 	return now.Add(now.Truncate(idleInterval).Add(idleInterval).Sub(now))
 }
@@ -360,7 +361,7 @@ func (f *follower) reopen(ctx context.Context) error {
 	f.state = state
 	f.dueAt = time.Time{}
 	if state.Stage != Complete || f.isAbandoned() {
-		f.dueAt = nextIdleCheck(time.Now())
+		f.dueAt = time.Now().Add(idleInterval)
 	}
 	return nil
 }
