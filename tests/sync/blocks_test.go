@@ -194,6 +194,11 @@ func awaitRows(t *testing.T, r *runner, d *database, query, want string) {
 	})
 }
 
+func awaitOutput(t *testing.T, r *runner, text string) {
+	t.Helper()
+	wait.Until(t, patience, text, func() bool { return strings.Contains(r.output(), text) })
+}
+
 func TestBlocksInATarget(t *testing.T) {
 	const notes = "SELECT extract(day FROM at), note FROM items ORDER BY 1"
 	const stored = "SELECT state::json ->> 'sequence' FROM troupe_sync_state"
@@ -236,7 +241,7 @@ func TestBlocksInATarget(t *testing.T) {
 		target.run(t, "TRUNCATE "+target.run(t, asides))
 		f.block(true, "r2b")
 		f.mark(tablesync.Marker{Kind: tablesync.End})
-		wait.Until(t, patience, "the cause", func() bool { return strings.Contains(sink.output(), "was truncated") })
+		awaitOutput(t, sink, "was truncated")
 		awaitRows(t, sink, target, "SELECT to_regclass('items')", "NULL")
 	})
 	t.Run("a generation that a dump has locked is dropped later", func(t *testing.T) {
@@ -270,14 +275,14 @@ func TestBlocksInATarget(t *testing.T) {
 		f, sink := newForger(t, targets(t), "table.sync=false")
 		f.block(false, "r1a")
 		sink.start()
-		wait.Until(t, patience, "the error", func() bool { return strings.Contains(sink.output(), format(tablesync.Events)) })
+		awaitOutput(t, sink, format(tablesync.Events))
 	})
 	for _, product := range []string{"mariadb", "iceberg"} {
 		t.Run(product+" refuses PostgreSQL's texts", func(t *testing.T) {
 			f, sink := newForger(t, startServer(t, product)(t))
 			f.block(true, "r1a")
 			sink.start()
-			wait.Until(t, patience, "the cause", func() bool { return strings.Contains(sink.output(), format(tablesync.Blocks)) })
+			awaitOutput(t, sink, format(tablesync.Blocks))
 		})
 	}
 }

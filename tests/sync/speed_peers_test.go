@@ -139,7 +139,8 @@ func TestSpeedFromMySQL(t *testing.T) {
 	source.run(t, strings.Replace(createOrders, "timestamptz", "datetime(6)", 1)+fmt.Sprintf("; INSERT INTO orders "+
 		"SELECT seq, seq %% 977, seq / 7.0, md5(seq), now(6) - INTERVAL seq SECOND FROM seq_1_to_%d", *speedRows))
 	loaded := b.to.create(t, "")
-	baseline := b.measureCommand("pgloader", exec.Command("pgloader", "--root-dir", t.TempDir(), source.url, loaded.url))
+	pgloader := exec.Command("pgloader", "--root-dir", t.TempDir(), source.url, loaded.url)
+	baseline := b.measureCommand("pgloader", pgloader)
 	if rows := loaded.run(t, "SELECT count(*) FROM "+source.name+".orders"); rows != fmt.Sprint(*speedRows) {
 		t.Fatalf("pgloader has copied %s rows", rows)
 	}

@@ -50,7 +50,8 @@ func (c *syncCopy) ApplyBlock(ctx context.Context, b *tablesync.Block) error {
 	if len(b.Shape.Columns) != len(c.rows.stated.Columns) {
 		return errLacksColumn
 	}
-	if all := c.rows.pending.changes; len(all)+b.Changes() > cap(all) { // append would grow it in small steps
+	// append would grow the slice in small steps.
+	if all := c.rows.pending.changes; len(all)+b.Changes() > cap(all) {
 		c.rows.pending.changes = slices.Grow(all, b.Changes()+2*len(all))
 	}
 	order := slices.Clone(b.Key)

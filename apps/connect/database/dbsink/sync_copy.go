@@ -36,7 +36,7 @@ type syncCopy struct {
 	isRenamed bool
 	// mayLackKey is cleared once the generation is known to have its key.
 	mayLackKey bool
-	// version is that of the published table before its last check, or empty.
+	// version is the published table's version before its last check, or empty.
 	version string
 }
 
@@ -229,7 +229,8 @@ func columnNames(shape *tablesync.Shape) (names []string) {
 // check, unless the caller needs the last one's name.
 func (c *syncCopy) dropAside(ctx context.Context, last int64, needsName bool) error {
 	sql := c.target.sql
-	pattern := strings.ReplaceAll(c.asidePrefix(), "_", "!_") + "%" // a fixed beginning can use an index
+	// A pattern with a fixed beginning can use an index.
+	pattern := strings.ReplaceAll(c.asidePrefix(), "_", "!_") + "%"
 	rows, err := sql.Query(ctx, "SELECT table_name FROM information_schema.tables WHERE table_schema = "+
 		sql.Literal(c.name.Schema)+" AND table_name LIKE '"+pattern+"' ESCAPE '!'")
 	for _, row := range rows {

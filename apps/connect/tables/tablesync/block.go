@@ -85,7 +85,8 @@ func (w *BlockWriter) Changes() int64 { return w.changes }
 func (w *BlockWriter) Begin(op string) {
 	w.start = len(w.bytes)
 	w.fits = true
-	if w.start > cap(w.bytes)*3/4 && cap(w.bytes) < blockBytes { // append would grow it in small steps
+	// append would grow the slice in small steps.
+	if w.start > cap(w.bytes)*3/4 && cap(w.bytes) < blockBytes {
 		w.bytes = slices.Grow(w.bytes, min(7*w.start, blockBytes-w.start+4<<10))
 	}
 	w.bytes = append(w.bytes, op[0])
@@ -132,7 +133,8 @@ func countChanges(r *connect.Record) int64 {
 	if _, isBlock := r.Value.Value.(Packed); !isBlock {
 		return 1
 	}
-	count, _ := strconv.ParseUint(string(header(r, BlockHeader)), 10, 31) // its changes are counted too
+	// A wrong number shows when the changes are read.
+	count, _ := strconv.ParseUint(string(header(r, BlockHeader)), 10, 31)
 	return int64(count)
 }
 
@@ -191,7 +193,7 @@ func (b *Block) Each(visit func(*Change) error) error {
 		}
 	}
 	if r.isDamaged || len(r.rest) > 0 {
-		return Mismatch(errDamagedBlock.Error())
+		return Mismatch("a block of rows is damaged")
 	}
 	return nil
 }

@@ -49,7 +49,8 @@ func randomValue(random *rand.Rand, s *connect.Schema) any {
 	case connect.TypeMap:
 		entries := connect.Map{}
 		for range random.IntN(3) {
-			entries = append(entries, connect.Entry{Key: randomValue(random, s.Keys), Value: randomValue(random, s.Items)})
+			key := randomValue(random, s.Keys)
+			entries = append(entries, connect.Entry{Key: key, Value: randomValue(random, s.Items)})
 		}
 		return entries
 	case connect.TypeStruct:
@@ -170,7 +171,8 @@ func TestBlocksLeaveOddValuesToEvents(t *testing.T) {
 func TestRowsOfBlocksAreNamedByTheirTexts(t *testing.T) {
 	number := &connect.Schema{Type: connect.TypeInt32, Optional: true}
 	day := &connect.Schema{Type: connect.TypeInt32, Optional: true, Name: cdc.DateName}
-	shape := &Shape{Columns: []Column{{Name: "id", Schema: number}, {Name: "day", Schema: day}}, Key: []string{"id", "day"}}
+	shape := &Shape{Columns: []Column{{Name: "id", Schema: number}, {Name: "day", Schema: day}},
+		Key: []string{"id", "day"}}
 	b := Block{Layout: newLayout(Postgres, shape)}
 	event := b.Event(&Change{Op: cdc.Read, Cells: []Cell{{Exact: []byte("7")}, {Exact: []byte("2024-02-29")}}})
 	if got, want := DescribeRow(event), `the row {"id":7,"day":"2024-02-29"}`; got != want {

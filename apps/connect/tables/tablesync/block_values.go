@@ -2,15 +2,14 @@ package tablesync
 
 import (
 	"encoding/binary"
-	"errors"
 	"math"
 	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// A value in a block has no type of its own, since the table's shape has that. It begins with a
-// byte of flags. Integers are varints, and lengths and counts are unsigned varints.
+// A value in a block has no type of its own, since the table's shape has the types. It begins with
+// a byte of flags. Integers are varints, and lengths and counts are unsigned varints.
 const (
 	hasValue = 1 << iota
 	hasExact
@@ -79,8 +78,6 @@ func appendParts(dst []byte, s *connect.Schema, value any) (_ []byte, fits bool)
 	}
 	return dst, fits
 }
-
-var errDamagedBlock = errors.New("a block of rows is damaged")
 
 // valueReader reads the values of a block. After a fault it has no bytes left, and returns zeros.
 type valueReader struct {

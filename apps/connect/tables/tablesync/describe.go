@@ -34,7 +34,8 @@ func keyWithTexts(r *connect.Record) connect.Data {
 		if i < 0 || values[i] != nil {
 			return
 		}
-		if n, err := strconv.ParseInt(string(exact), 10, 64); err == nil && schema.Fields[i].Schema.Type <= connect.TypeInt64 {
+		n, err := strconv.ParseInt(string(exact), 10, 64)
+		if err == nil && schema.Fields[i].Schema.Type <= connect.TypeInt64 {
 			schema.Fields[i].Schema = &connect.Schema{Type: connect.TypeInt64}
 			values[i] = n
 			return

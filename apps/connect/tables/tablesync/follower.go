@@ -37,7 +37,7 @@ type note struct {
 
 // The invariant of a follower is: the target has a prefix of one generation, and stores the
 // position and the checksum of its last record in the same transaction as the rows. A record is
-// applied only if it directly follows that position. The task's checkpoint only says where reading
+// applied only if it directly follows that position. The task's checkpoint only sets where reading
 // begins.
 //
 // For example, the sink commits the rows up to 7.50 and crashes before its checkpoint, which is

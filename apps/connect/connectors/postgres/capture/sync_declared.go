@@ -96,8 +96,8 @@ func (d *database) readDeclared(ctx context.Context, uses []typeUse) (all []tabl
 	return all, nil
 }
 
-// describeUses returns the JSON for each use. Built-in types and collations never change, so a table
-// that has only known ones needs no query.
+// describeUses returns the JSON for each use. Built-in types and collations never change, so a
+// table that has only known ones needs no query.
 func (d *database) describeUses(ctx context.Context, uses []typeUse) (texts []json.RawMessage, err error) {
 	const firstUserOID, knownMax = 16384, 1000
 	for _, use := range uses {
