@@ -116,12 +116,12 @@ func refuseFullDisk(files vfs.FS) error {
 //
 // It refuses directories of another node, of a newer program, or with other content.
 func Claim(files vfs.FS, node message.NodeID, id message.TopicID) (Format, error) {
-	return claim(files, node, nil, id)
+	return claimFor(files, node, nil, id)
 }
 
-// claim does the same. founders is the proposal for the cluster that the node creates; nil if that
-// will be known later.
-func claim(files vfs.FS, node message.NodeID, founders *proposal, id message.TopicID) (Format, error) {
+// claimFor does the same. founders is the proposal for the cluster that the node creates; nil if
+// that will be known later.
+func claimFor(files vfs.FS, node message.NodeID, founders *proposal, id message.TopicID) (Format, error) {
 	f, err := ReadFormat(files)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

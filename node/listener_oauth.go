@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/format/claim"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 	"github.com/troupe-broker/troupe/transport/kafka/auth"
@@ -42,7 +43,7 @@ func (c *Config) readOAuth(l setting.Layers, one *Listener, module loginModule, 
 	o.SubClaim, _ = get("sasl.oauthbearer.sub.claim.name")
 	o.ScopeClaim, _ = get("sasl.oauthbearer.scope.claim.name")
 	o.GroupsClaim, _ = get(setting.GroupsClaim)
-	if err := o.CheckGroupsClaim(); err != nil {
+	if err := claim.CheckName(o.GroupsClaim); err != nil {
 		return m, fmt.Errorf("%s: %w", setting.GroupsClaim, err)
 	}
 	address, as := get("sasl.oauthbearer.jwks.endpoint.url")

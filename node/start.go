@@ -304,7 +304,7 @@ func (n *Node) openDataDirectory() (vfs.FS, Format, error) {
 	if founders == nil && n.config.Cluster.Listen == "" { // the node is alone
 		founders = &proposal{n.config.draftClusterID(), []message.NodeID{n.config.ID}, []message.TopicID{id}}
 	}
-	f, err := claim(files, n.config.ID, founders, id)
+	f, err := claimFor(files, n.config.ID, founders, id)
 	if err != nil {
 		return nil, f, directoryError(n.config.Data, err)
 	}

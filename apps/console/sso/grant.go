@@ -3,8 +3,6 @@ package sso
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,6 +14,8 @@ import (
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
+
+	"github.com/troupe-broker/troupe/internal/format/claim"
 )
 
 // refreshDefault is how often the tokens for brokers are refreshed if they last longer.
@@ -88,14 +88,10 @@ func expiryOf(tokens *oauth2.Token) time.Time {
 	if !tokens.Expiry.IsZero() {
 		return tokens.Expiry
 	}
-	_, rest, _ := strings.Cut(tokens.AccessToken, ".")
-	encoded, _, _ := strings.Cut(rest, ".")
-	payload, _ := base64.RawURLEncoding.DecodeString(encoded)
-	var token struct{ Exp float64 }
-	if json.Unmarshal(payload, &token) != nil || token.Exp <= 0 {
-		return time.Time{}
+	if exp := claim.Unverified(tokens.AccessToken).Seconds("exp"); exp > 0 {
+		return time.Unix(int64(exp), 0)
 	}
-	return time.Unix(int64(token.Exp), 0)
+	return time.Time{}
 }
 
 func (s *grantState) isDue() bool {

@@ -2,13 +2,12 @@ package clientconfig
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/json"
-	"strings"
 	"sync"
 	"time"
 
 	"golang.org/x/oauth2"
+
+	"github.com/troupe-broker/troupe/internal/format/claim"
 )
 
 // tokenCache keeps an issuer's token for four fifths of its lifetime, as Kafka's clients do. A
@@ -47,15 +46,11 @@ func (c *tokenCache) get(ctx context.Context) (string, error) {
 // lifetime returns the shortest time that the response (expires_in, which is optional) and the
 // token's claims allow, or 0 if they name none.
 func lifetime(t *oauth2.Token, now time.Time) time.Duration {
-	var claims struct{ Exp, Iat float64 }
-	if parts := strings.Split(t.AccessToken, "."); len(parts) == 3 {
-		body, _ := base64.RawURLEncoding.DecodeString(strings.TrimRight(parts[1], "="))
-		_ = json.Unmarshal(body, &claims) // a token need not be a JWT
-	}
+	claims := claim.Unverified(t.AccessToken)
 	end := t.Expiry
-	if claims.Exp > 0 {
+	if exp := claims.Seconds("exp"); exp > 0 {
 		// The issuer's clock can be ahead of this one.
-		claimed := time.Unix(int64(min(claims.Exp, claims.Exp-claims.Iat+float64(now.Unix()))), 0)
+		claimed := time.Unix(int64(min(exp, exp-claims.Seconds("iat")+float64(now.Unix()))), 0)
 		if end.IsZero() || claimed.Before(end) {
 			end = claimed
 		}

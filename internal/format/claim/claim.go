@@ -3,6 +3,8 @@
 package claim
 
 import (
+	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"strings"
 )
@@ -15,6 +17,24 @@ const (
 
 // Set has the claims of one token, as encoding/json decodes them.
 type Set map[string]any
+
+// Unverified returns what a token claims, or nothing if it is no JWT. Anybody can have written
+// these claims, so no right may depend on them.
+func Unverified(token string) (s Set) {
+	_, rest, _ := strings.Cut(token, ".")
+	encoded, _, _ := strings.Cut(rest, ".")
+	payload, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(encoded, "="))
+	if err != nil || json.Unmarshal(payload, &s) != nil {
+		return nil
+	}
+	return s
+}
+
+// Seconds returns a time such as exp in seconds since 1970, or 0.
+func (s Set) Seconds(name string) float64 {
+	seconds, _ := s[name].(float64)
+	return seconds
+}
 
 // Find returns a claim by its name, which may contain dots, or by a path like realm_access.roles.
 func (s Set) Find(name string) any {

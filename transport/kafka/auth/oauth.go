@@ -51,9 +51,6 @@ type Bearer struct {
 // ReadsGroups reports whether tokens can give groups. Unsigned ones do not: anybody can write them.
 func (o *OAuth) ReadsGroups() bool { return o.GroupsClaim != "" && o.Keys != nil }
 
-// CheckGroupsClaim returns an error if GroupsClaim cannot name a claim.
-func (o *OAuth) CheckGroupsClaim() error { return claim.CheckName(o.GroupsClaim) }
-
 const oauthBearer = "OAUTHBEARER"
 
 // OAuthBearer returns the mechanism OAUTHBEARER (RFC 7628).
@@ -261,12 +258,7 @@ func (o *OAuth) checkAudience(claim any) error {
 
 // claimedUser returns the user that a token names, without checking anything.
 func (o *OAuth) claimedUser(token string) string {
-	_, rest, _ := strings.Cut(token, ".")
-	encoded, _, _ := strings.Cut(rest, ".")
-	payload, _ := base64.RawURLEncoding.DecodeString(encoded)
-	var claims map[string]any
-	_ = json.Unmarshal(payload, &claims) // the user stays empty
-	user, _ := claims[o.SubClaim].(string)
+	user, _ := claim.Unverified(token)[o.SubClaim].(string)
 	return user
 }
 
