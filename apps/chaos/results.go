@@ -45,8 +45,16 @@ func (r *run) readResults(ctx context.Context) (results, error) {
 			return nil, fmt.Errorf("--results fails: %w", err)
 		}
 	}
+	transport := &http.Transport{}
+	defer transport.CloseIdleConnections()
+	registry, err := rest.OpenDirect(r.service.registry, transport)
+	if err != nil {
+		return nil, err
+	}
+	// A decoder lists the schemas once, so it serves one reading: the service can register more.
+	d := &decoder{registry: registry}
 	for _, topic := range r.options.outputs {
-		if err := r.readOutput(ctx, topic, all); err != nil {
+		if err := r.readOutput(ctx, d, topic, all); err != nil {
 			return nil, fmt.Errorf("read the topic %s: %w", topic, err)
 		}
 	}
@@ -54,7 +62,7 @@ func (r *run) readResults(ctx context.Context) (results, error) {
 }
 
 // readOutput adds the records of a topic as KEY|VALUE, after the topic's name if there are several.
-func (r *run) readOutput(ctx context.Context, topic string, all results) error {
+func (r *run) readOutput(ctx context.Context, d *decoder, topic string, all results) error {
 	ends, err := r.cluster.admin.ListCommittedOffsets(ctx, topic)
 	if err != nil || ends.Error() != nil {
 		return errors.Join(err, ends.Error())
@@ -67,13 +75,6 @@ func (r *run) readOutput(ctx context.Context, topic string, all results) error {
 	if len(r.options.outputs) > 1 {
 		prefix = topic + ":"
 	}
-	transport := &http.Transport{}
-	defer transport.CloseIdleConnections()
-	registry, err := rest.OpenDirect(r.service.registry, transport)
-	if err != nil {
-		return err
-	}
-	d := &decoder{registry: registry}
 	err = logscan.Read(ctx, r.cluster.client, q, func(record *kgo.Record) error {
 		key, keyErr := d.text(ctx, record.Key)
 		value, err := d.text(ctx, record.Value)

@@ -133,7 +133,8 @@ func (s *suite) try(ctx context.Context, f fault) (*verdict, error) {
 	}
 	if topic := r.topicReadLate(); topic != "" {
 		return nil, fmt.Errorf("without faults the service writes to %s, but it reads that topic only after a "+
-			"restart: if it subscribes before the topic exists, create the topic with --reset", topic)
+			"restart: if it subscribes before the topic exists, create the topic with --reset. "+
+			"Until then, this may be a false alarm:\n%s", topic, strings.Join(v.summary(), "\n"))
 	}
 	f = r.fired()
 	v.Repeat = s.repeat(f)

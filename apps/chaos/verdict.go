@@ -99,10 +99,11 @@ func judge(r *run, o outcome) *verdict {
 			v.Reason = shots[0].miss
 		}
 	} else if topic := r.uncomparedTopic(); topic != "" && v.Reason == "" {
-		v.Reason = fmt.Sprintf("but the write went to %s, which is not compared: add --output %[1]s", topic)
+		v.Reason = fmt.Sprintf("the write went to %s, which is not compared: add --output %[1]s", topic)
 		if r.options.results == "" {
 			v.Verdict = notReached
-			v.Reason = strings.TrimPrefix(v.Reason, "but ")
+		} else {
+			v.Reason = "but " + v.Reason
 		}
 	}
 	return v
