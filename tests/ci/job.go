@@ -64,7 +64,7 @@ type job struct {
 	watches string
 	// lanes is the job's share of the machine; 0 means 1.
 	lanes int
-	// usual is from seconds.txt, unless it depends on what is compiled already.
+	// usual is from seconds.txt, unless it depends on what is compiled already or exceeds the limit.
 	usual times
 
 	// resolve sets the remaining fields.

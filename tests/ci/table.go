@@ -201,7 +201,6 @@ func operationJobs() []*job {
 }
 
 func clientJobs() []*job {
-	const parallel = "-parallel 6" // for tests that mostly wait
 	return slices.Concat(
 		group(job{name: "sdk", watches: clients},
 			job{name: "client", packages: "sdk tests/sdk"},
@@ -215,12 +214,7 @@ func clientJobs() []*job {
 			job{name: "codecs", packages: "tests/codecs", watches: "sdk/schema internal/format internal/registry"},
 			job{name: "examples", packages: "examples/..."},
 			job{name: "released-examples", script: "tests/releases/examples"}),
-		group(job{name: "services", packages: "tests/chaos", watches: "apps/chaos internal/history", needs: "docs"},
-			job{name: "decisions", packages: "apps/chaos"},
-			job{name: "bugs", run: "BugsAreFound", flags: parallel + " -runs " + amount("2", "10"),
-				role: ungated},
-			job{name: "corrections", run: "CorrectionsPass|StreamsPasses", flags: parallel, role: ungated},
-			job{name: "rest", flags: parallel}),
+		serviceJobs(),
 		group(job{name: "streams", packages: "sdk/streams", watches: "sdk/streams"},
 			job{name: "memory", run: "MemoryIsBounded", lanes: 3},
 			job{name: "a-p", run: "^Test[A-P]"},
@@ -229,6 +223,26 @@ func clientJobs() []*job {
 			job{name: "topologies", packages: "tests/topologies tests/manual/streams tests/bench/nexmark"},
 			job{name: "tutorials", packages: "tests/tutorials"}),
 	)
+}
+
+// serviceJobs test "troupe chaos". A corrected service runs once for each fault, which fills a job.
+func serviceJobs() []*job {
+	const parallel = "-parallel 6" // for tests that mostly wait
+	faulty := func(name, services string) job {
+		return job{name: name, run: "BugsAreFound", subtests: services, role: ungated,
+			flags: parallel + " -runs " + amount("2", "10")}
+	}
+	corrected := func(service string) job {
+		return job{name: "corrected-" + service, run: "CorrectionsPass", subtests: "^" + service, role: ungated}
+	}
+	return group(job{name: "services", packages: "tests/chaos", watches: "apps/chaos internal/history", needs: "docs"},
+		job{name: "decisions", packages: "apps/chaos"},
+		faulty("bugs-commits", "^(auto-commit|thread-pool|counter)"), faulty("bugs", ""),
+		corrected("auto-commit"), corrected("thread-pool"), corrected("counter"), corrected("send-error"),
+		job{name: "corrected", run: "CorrectionsPass", flags: parallel, role: ungated},
+		job{name: "streams", run: "StreamsPasses", role: ungated},
+		job{name: "members", run: "KindsOfMembers|SignalsReach", flags: parallel},
+		job{name: "rest", flags: parallel})
 }
 
 func connectorJobs() []*job {
@@ -337,8 +351,9 @@ func deployJobs() []*job {
 			job{name: "testcontainers", run: "ContainersOfTestcontainers"}),
 		group(frameworks, pages("flink", "^flink"), pages("spark", "^spark"), pages("spring", "^spring-boot"),
 			pages("testing", "^testing-(java|python)")),
+		// This page cannot be split: its last command alone takes more than three minutes.
 		[]*job{{name: "manual/chaos", packages: "tests/manual", run: "DocumentedCommands", subtests: "^chaos",
-			needs: "docs", env: allRounds, role: ungated}},
+			needs: "docs", env: allRounds, role: ungated, usual: times{336, 46}}},
 		group(manual, pages("a-c", "^[a-c]"), pages("d-m", "^[d-m]"), pages("n-z", "^[n-z]"), job{name: "rest"}),
 		[]*job{
 			{name: "packages", packages: "tests/packages", watches: "deploy apps/health .ci/release", needs: "deploy"},
