@@ -122,6 +122,32 @@ func TestWhichResponsesAreAdmitted(t *testing.T) {
 	}
 }
 
+func TestResponsesThatWereAdmittedTogetherStopAtTwiceTheShare(t *testing.T) {
+	b := budgetOf(4 * mib)
+	b.setHeld(&account{}, 7*mib)
+	expand := func([]byte, kgo.CompressionCodecType) ([]byte, error) { return make([]byte, mib), nil }
+	var consumers []*Consumer
+	for range 10 {
+		c := &Consumer{budget: b, decompressor: decompressFunc(expand)}
+		client, err := kgo.NewClient(c.Options()...) // it never connects
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer client.Close()
+		c.arrive(1, 2*emptyResponseMax)
+		consumers = append(consumers, c)
+	}
+	decoded := 0
+	for _, c := range consumers {
+		if _, err := c.decompress(nil, kgo.CodecZstd); err == nil {
+			decoded++
+		}
+	}
+	if decoded != 1 {
+		t.Errorf("%d batches are decoded, and the consumers hold %d bytes", decoded, b.held)
+	}
+}
+
 func TestBuffersShrinkInProportion(t *testing.T) {
 	for wanted, want := range map[int64]int64{192 * mib: 64 * mib, 768 * mib: 16 * mib, 1 << 40: 2 * mib} {
 		if got := shrink(64*mib, wanted, 192*mib); got != want {

@@ -162,7 +162,8 @@ func (c *Consumer) decompress(src []byte, codec kgo.CompressionCodecType) ([]byt
 		defer b.decompressing.Unlock()
 	}
 	b.mu.Lock()
-	hasEnough := c.left <= 0 || b.held-c.held > c.others+share
+	// Many responses can be admitted before any shows its size, so the bound is checked again.
+	hasEnough := c.left <= 0 || b.held-c.held > c.others+share || b.held-c.promised >= 2*share
 	b.mu.Unlock()
 	if hasEnough {
 		return nil, errEnough
