@@ -27,8 +27,9 @@ type service struct {
 	fault string
 	wrong func(verdict) wrong
 	fix   string
-	// only are further flags for the correction, if that does not withstand every fault.
-	only []string
+	// faults has the value of --fault for each of the correction's commands, which run side by side.
+	// Without it, one command has all faults.
+	faults []string
 }
 
 func lost(v verdict) wrong    { return v.Lost }
@@ -45,11 +46,12 @@ var services = []service{
 	{name: "counter", fault: "kill-before-commit", wrong: changed, fix: "skip known ones",
 		args: func(t *testing.T, mode string) []string { return withSQLite(t, "counter.py", mode) }},
 	// An idempotent producer does not help against a redelivery.
-	{name: "kafkajs", fault: "lost-ack", wrong: doubled, fix: "idempotent: true", only: []string{"--fault", "lost-ack"},
+	{name: "kafkajs", fault: "lost-ack", wrong: doubled, fix: "idempotent: true", faults: []string{"lost-ack"},
 		args: func(t *testing.T, mode string) []string {
 			return slices.Concat([]string{"--output", "receipts", "--"}, node(t), []string{mode})
 		}},
-	{name: "send-error", fault: "rejected-write", wrong: lost, fix: "on_delivery", args: receipts},
+	{name: "send-error", fault: "rejected-write", wrong: lost, fix: "on_delivery", args: receipts,
+		faults: []string{"kill-after-commit,kill-before-commit,stop,pause", "lost-ack,rejected-write,node-down"}},
 	{name: "zombie", fault: "pause", wrong: changed, fix: "only if it is newer", args: prices},
 }
 
@@ -146,12 +148,19 @@ func expectNoFinding(t *testing.T, r report) {
 // TestCorrectionsPass is C2.
 func TestCorrectionsPass(t *testing.T) {
 	for _, s := range services {
-		for run := range *runs {
+		commands := max(len(s.faults), 1)
+		for run := range *runs * commands {
 			t.Run(fmt.Sprint(s.name, "-", run+1), func(t *testing.T) {
 				t.Parallel()
-				r := chaos(t, withPayments(t, 1000), slices.Concat(s.only, s.args(t, "fixed"))...)
+				args, hasFinder := s.args(t, "fixed"), true
+				if s.faults != nil {
+					faults := s.faults[run%commands]
+					args = append([]string{"--fault", faults}, args...)
+					hasFinder = strings.Contains(faults, s.fault)
+				}
+				r := chaos(t, withPayments(t, 1000), args...)
 				expectNoFinding(t, r)
-				if !strings.Contains(r.verdicts(), s.fault+": ok") && s.fault != "pause" {
+				if hasFinder && !strings.Contains(r.verdicts(), s.fault+": ok") && s.fault != "pause" {
 					t.Errorf("the fault that finds the bug was not reached: %v", r)
 				}
 			})

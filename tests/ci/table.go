@@ -417,7 +417,8 @@ func raceJobs() []*job {
 			job{name: "kafka", packages: "transport/kafka/..."},
 			job{name: "transport", packages: "transport/..."},
 			job{name: "commands", packages: "cmd/...", env: few},
-			job{name: "persistence", env: few, packages: "persistence/bufpool persistence/journal persistence/log " +
+			job{name: "log", packages: "persistence/log", env: few},
+			job{name: "persistence", env: few, packages: "persistence/bufpool persistence/journal " +
 				"persistence/objstore/... persistence/record persistence/vfs"},
 			job{name: "sdk", packages: "sdk sdk/admin sdk/embed", env: few},
 			job{name: "internal", packages: "internal/client/... internal/registry/...", env: few},
