@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -54,21 +53,12 @@ func startCluster(t *testing.T, nodes int, settings ...string) *cluster {
 	return startClusterIn(t, make([]string, nodes), settings...)
 }
 
-// requireRoom fails at once on a disk that no balance copies to, instead of after each timeout.
-func requireRoom(t *testing.T) {
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(os.TempDir(), &disk); err == nil && disk.Bavail < disk.Blocks/10 {
-		t.Fatalf("less than a tenth of the disk with %s is free, so no replica can move: free some space, "+
-			"or set TMPDIR", os.TempDir())
-	}
-}
-
 // startClusterIn starts a node in each of the racks.
 func startClusterIn(t *testing.T, racks []string, settings ...string) *cluster {
 	t.Helper()
 	long.Skip(t)
 	t.Parallel()
-	requireRoom(t)
+	broker.RequireRoom(t)
 	places := make([]broker.Place, len(racks))
 	for i, rack := range racks {
 		places[i] = broker.Place{Data: t.TempDir(), Rack: rack}

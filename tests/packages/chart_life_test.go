@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/wait"
 )
 
@@ -23,6 +24,7 @@ func startForChart(t *testing.T) *kubelet {
 		t.Skip("it takes minutes: run it with TROUPE_FULL=all")
 	}
 	t.Parallel()
+	broker.RequireRoom(t)
 	k := startKubernetes(t)
 	k.defineCustomKinds()
 	return k
