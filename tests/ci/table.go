@@ -285,12 +285,15 @@ func connectorJobs() []*job {
 			job{name: "surrounded", run: "SurroundedSeeds", watches: capture + "apps/connect/tables/tablecli"},
 			job{name: "blocks", run: "KillsInTheFirstCopy|TestBlocks", watches: capture + sink},
 			job{name: "plain", run: "SeedsWithoutTheSync", watches: capture},
+			job{name: "targets-mariadb", run: "TestTargetsMySQL", subtests: "mariadb", watches: sink},
 			job{name: "targets-mysql", run: "TestTargetsMySQL", watches: sink},
 			job{name: "targets", run: "TestTargets", watches: sink},
 			job{name: "iceberg", run: "SyncToIceberg", watches: "apps/connect/connectors/iceberg"},
 			job{name: "nessie", run: "SyncToNessie", role: ungated},
 			job{name: "rest"}),
 		group(job{name: "pipelines", packages: "tests/connect", watches: workers},
+			job{name: "sync-trouble", run: "^TestSyncCommand(InTrouble|Types)",
+				watches: "apps/connect/tables/tablecli"},
 			job{name: "sync", run: "^TestSync(Command|Tutorial)", needs: "0.6.0",
 				watches: "apps/connect/tables/tablecli docs/connect/table-sync.md"},
 			job{name: "debezium", run: "EqualDebeziums", watches: capture},
@@ -353,7 +356,7 @@ func deployJobs() []*job {
 			pages("testing", "^testing-(java|python)")),
 		// This page cannot be split: its last command alone takes more than three minutes.
 		[]*job{{name: "manual/chaos", packages: "tests/manual", run: "DocumentedCommands", subtests: "^chaos",
-			needs: "docs", env: allRounds, role: ungated, usual: times{336, 46}}},
+			needs: "docs", env: allRounds, role: ungated, usual: times{248, 47}}},
 		group(manual, pages("a-c", "^[a-c]"), pages("d-m", "^[d-m]"), pages("n-z", "^[n-z]"), job{name: "rest"}),
 		[]*job{
 			{name: "packages", packages: "tests/packages", watches: "deploy apps/health .ci/release", needs: "deploy"},
@@ -416,6 +419,7 @@ func raceJobs() []*job {
 			job{name: "actors", packages: "actors/registry actors/registry/validation actors/stage"},
 			job{name: "kafka", packages: "transport/kafka/..."},
 			job{name: "transport", packages: "transport/..."},
+			job{name: "scripts", packages: "cmd/troupe", run: "^TestScripts$", env: few},
 			job{name: "commands", packages: "cmd/...", env: few},
 			job{name: "log", packages: "persistence/log", env: few},
 			job{name: "persistence", env: few, packages: "persistence/bufpool persistence/journal " +
@@ -444,7 +448,7 @@ func suiteJobs() []*job {
 	}
 	return slices.Concat(
 		of("librdkafka", 1, ports, ""),
-		of("librdkafka-c", 4, ports, "librdkafka-c"),
+		of("librdkafka-c", 5, ports, "librdkafka-c"),
 		of("kafka-python", 1, ports, ""),
 		of("franz-go", 2, ports, ""),
 		of("java-tools", 3, ports, ""),
