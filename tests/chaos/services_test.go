@@ -180,6 +180,7 @@ func TestStreamsPasses(t *testing.T) {
 }
 
 // TestKindsOfMembers is C7. A member that stayed until its session ends would be stuck here.
+// The service has no database: frozen with the lock of SQLite, it would stop the other instance.
 func TestKindsOfMembers(t *testing.T) {
 	for name, settings := range map[string][]string{
 		"classic":        nil,
@@ -189,10 +190,8 @@ func TestKindsOfMembers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := chaos(t, withPayments(t, 300), slices.Concat(
-				[]string{"--fault", "kill-before-commit,stop,pause", "--timeout", "30s"},
-				withSQLite(t, "ledger.py",
-					append([]string{"fixed", "auto.commit.interval.ms=500"}, settings...)...))...)
+			r := chaos(t, withPayments(t, 300), brief(notes(t, settings...), "--at-least-once",
+				"--fault", "kill-before-commit,stop,pause", "--timeout", "30s")...)
 			if r.verdicts() != "kill-before-commit: ok, stop: ok, pause: ok" {
 				t.Error(r)
 			}

@@ -1,6 +1,6 @@
 """Books payments. librdkafka's auto-commit can run ahead of the work (librdkafka#1122).
 
-usage: ledger.py faulty|fixed [SETTING=VALUE...]
+usage: ledger.py faulty|fixed
 """
 
 import json
@@ -19,7 +19,6 @@ consumer = Consumer({
     "bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"],
     "group.id": "service",
     "enable.auto.offset.store": not fixed,
-    **dict(setting.split("=") for setting in sys.argv[2:]),
 })
 consumer.subscribe(["payments"])
 while True:

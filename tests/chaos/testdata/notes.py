@@ -1,4 +1,4 @@
-"""Appends each record to results.txt, and commits it. The arguments name its quirks."""
+"""Appends each record to results.txt, and commits it. The arguments are quirks, or SETTING=VALUE."""
 
 import os
 import signal
@@ -45,6 +45,7 @@ consumer = Consumer({
     "group.id": "service",
     "enable.auto.commit": False,
     "security.protocol": "SSL" if "tls" in quirks else "PLAINTEXT",
+    **dict(setting.split("=") for setting in quirks if "=" in setting),
 })
 consumer.subscribe(["payments"])
 while True:
