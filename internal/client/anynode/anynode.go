@@ -3,6 +3,7 @@ package anynode
 
 import (
 	"context"
+	"reflect"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -22,8 +23,23 @@ type requestor struct{ client *kgo.Client }
 func (r requestor) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
 	soon, cancel := context.WithTimeout(ctx, seedTimeout)
 	defer cancel()
-	if response, err := r.client.SeedBrokers()[0].Request(soon, q); err == nil || ctx.Err() != nil {
+	// franz-go writes a version into the request, and can still hold the request after a timeout.
+	// With a shared one, the second broker could get the version that was meant for the seed.
+	forSeed := copyOf(q)
+	response, err := r.client.SeedBrokers()[0].Request(soon, forSeed)
+	if err == nil {
+		q.SetVersion(forSeed.GetVersion())
+	}
+	if err == nil || ctx.Err() != nil {
 		return response, err
 	}
 	return r.client.Request(ctx, q)
+}
+
+// copyOf returns a shallow copy. Every request of kmsg is a pointer to a struct.
+func copyOf(q kmsg.Request) kmsg.Request {
+	fields := reflect.ValueOf(q).Elem()
+	copied := reflect.New(fields.Type())
+	copied.Elem().Set(fields)
+	return copied.Interface().(kmsg.Request)
 }
