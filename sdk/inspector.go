@@ -72,8 +72,7 @@ type anyBroker struct{ kafka *kgo.Client }
 
 func (b anyBroker) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
 	return anynode.Hedge(ctx, func(ctx context.Context) (kmsg.Response, error) {
-		own := *q.(*kmsg.MetadataRequest) // the client sets its version
-		return b.kafka.Request(ctx, &own)
+		return b.kafka.Request(ctx, anynode.Copy(q))
 	})
 }
 

@@ -23,9 +23,7 @@ type requestor struct{ client *kgo.Client }
 func (r requestor) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
 	soon, cancel := context.WithTimeout(ctx, seedTimeout)
 	defer cancel()
-	// franz-go writes a version into the request, and can still hold the request after a timeout.
-	// With a shared one, the second broker could get the version that was meant for the seed.
-	forSeed := copyOf(q)
+	forSeed := Copy(q)
 	response, err := r.client.SeedBrokers()[0].Request(soon, forSeed)
 	if err == nil {
 		q.SetVersion(forSeed.GetVersion())
@@ -36,9 +34,11 @@ func (r requestor) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, 
 	return r.client.Request(ctx, q)
 }
 
-// copyOf returns a shallow copy. Every request of kmsg is a pointer to a struct.
-func copyOf(q kmsg.Request) kmsg.Request {
-	fields := reflect.ValueOf(q).Elem()
+// Copy returns a shallow copy, for a request that may go to a second broker while the first has it.
+// franz-go writes a version into the request, and can still hold the request after a timeout.
+// With a shared one, the second broker could get the version that was meant for the first.
+func Copy(q kmsg.Request) kmsg.Request {
+	fields := reflect.ValueOf(q).Elem() // every request of kmsg is a pointer to a struct
 	copied := reflect.New(fields.Type())
 	copied.Elem().Set(fields)
 	return copied.Interface().(kmsg.Request)

@@ -10,7 +10,7 @@ import (
 func TestACopyHasItsOwnVersion(t *testing.T) {
 	q := &kmsg.DescribeClusterRequest{Version: 1, EndpointType: 2}
 	q.UnknownTags.Set(7, []byte("query"))
-	copied := copyOf(q)
+	copied := Copy(q)
 	if !reflect.DeepEqual(copied, q) {
 		t.Errorf("the copy is %+v, want %+v", copied, q)
 	}
