@@ -36,6 +36,10 @@ func lost(v verdict) wrong    { return v.Lost }
 func doubled(v verdict) wrong { return v.Doubled }
 func changed(v verdict) wrong { return v.Changed }
 
+// allFaults are the faults that the command runs by default. TestStreamsPasses keeps the list whole.
+var allFaults = []string{"kill-after-commit", "kill-before-commit", "stop", "pause",
+	"lost-ack", "rejected-write", "node-down"}
+
 var services = []service{
 	{name: "auto-commit", fault: "kill-after-commit", wrong: lost, fix: "enable.auto.offset.store",
 		args: func(t *testing.T, mode string) []string { return withSQLite(t, "ledger.py", mode) }},
@@ -51,18 +55,18 @@ var services = []service{
 			return slices.Concat([]string{"--output", "receipts", "--"}, node(t), []string{mode})
 		}},
 	{name: "send-error", fault: "rejected-write", wrong: lost, fix: "on_delivery", args: receipts,
-		faults: []string{"kill-after-commit,kill-before-commit,stop,pause", "lost-ack,rejected-write,node-down"}},
+		faults: []string{strings.Join(allFaults[:4], ","), strings.Join(allFaults[4:], ",")}},
 	{name: "zombie", fault: "pause", wrong: changed, fix: "only if it is newer", args: prices},
 }
 
 // inFile are the flags for a service that appends to results.txt.
 var inFile = []string{"--reset", ": > results.txt", "--results", "cat results.txt", "--"}
 
-func withSQLite(t *testing.T, program string, args ...string) []string {
+func withSQLite(t *testing.T, program, mode string) []string {
 	python := servers.ConfluentPython(t)
 	const dump = ` -c 'import sqlite3; [print(*r, sep="|") for r in sqlite3.connect("service.db").execute("select * from results")]'`
-	return append([]string{"--reset", "rm -f service.db*", "--results", python + " -S" + dump, "--", python,
-		testdata(t, program)}, args...)
+	return []string{"--reset", "rm -f service.db*", "--results", python + " -S" + dump, "--", python,
+		testdata(t, program), mode}
 }
 
 func receipts(t *testing.T, mode string) []string {
@@ -174,7 +178,7 @@ func TestStreamsPasses(t *testing.T) {
 	r := chaos(t, withPayments(t, 1000), slices.Concat(
 		[]string{"--output", "totals", "--last-per-key", "--reset", "rm -rf state", "--"}, java(t, "Totals"))...)
 	expectNoFinding(t, r)
-	if r.Results != 40 || len(r.Faults) != 7 {
+	if r.Results != 40 || len(r.Faults) != len(allFaults) {
 		t.Error(r)
 	}
 }
@@ -190,7 +194,8 @@ func TestKindsOfMembers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := chaos(t, withPayments(t, 300), brief(notes(t, settings...), "--at-least-once",
+			member := notes(t, append(settings, "auto-commit")...)
+			r := chaos(t, withPayments(t, 300), brief(member, "--at-least-once",
 				"--fault", "kill-before-commit,stop,pause", "--timeout", "30s")...)
 			if r.verdicts() != "kill-before-commit: ok, stop: ok, pause: ok" {
 				t.Error(r)

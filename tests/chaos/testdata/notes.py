@@ -43,7 +43,8 @@ if "stale-lock" in quirks:
 consumer = Consumer({
     "bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"],
     "group.id": "service",
-    "enable.auto.commit": False,
+    "enable.auto.commit": "auto-commit" in quirks,
+    "enable.auto.offset.store": "auto-commit" not in quirks,
     "security.protocol": "SSL" if "tls" in quirks else "PLAINTEXT",
     **dict(setting.split("=") for setting in quirks if "=" in setting),
 })
@@ -63,5 +64,7 @@ while True:
     if "hex" in quirks:
         line = line.hex().encode()
     append("spool.txt" if "slow-flush" in quirks else "results.txt", line)
-    if "commit-first" not in quirks:
+    if "auto-commit" in quirks:
+        consumer.store_offsets(message)
+    elif "commit-first" not in quirks:
         consumer.commit(message, asynchronous=False)
