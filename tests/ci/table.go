@@ -448,7 +448,7 @@ func suiteJobs() []*job {
 	}
 	return slices.Concat(
 		of("librdkafka", 1, ports, ""),
-		of("librdkafka-c", 5, ports, "librdkafka-c"),
+		of("librdkafka-c", 6, ports, "librdkafka-c"),
 		of("kafka-python", 1, ports, ""),
 		of("franz-go", 2, ports, ""),
 		of("java-tools", 3, ports, ""),
