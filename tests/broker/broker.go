@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
@@ -197,4 +198,19 @@ func (b *Broker) Kill() {
 func (b *Broker) Log() string {
 	text, _ := os.ReadFile(b.log.Name())
 	return string(text)
+}
+
+// AwaitLog waits until the log has all these texts. A broker writes its log in the background, so
+// a client can have the answer to a request before the log has the line about it.
+func (b *Broker) AwaitLog(texts ...string) {
+	b.t.Helper()
+	wait.NoError(b.t, 90*time.Second, func() error {
+		log := b.Log()
+		for _, text := range texts {
+			if !strings.Contains(log, text) {
+				return fmt.Errorf("the log lacks %q", text)
+			}
+		}
+		return nil
+	})
 }

@@ -188,6 +188,7 @@ func TestSessionsEndWithTheirPasswordsAndFailuresAreAudited(t *testing.T) {
 	ann.expect(http.StatusSeeOther, "", "/logout", "a=b", stolen...)
 	ann.expect(http.StatusUnauthorized, "Log in", "/", "", stolen...)
 
+	n.AwaitLog("listener=CONSOLE", "wrong user or password")
 	isFailure := func(line string) bool {
 		return strings.Contains(line, "listener=CONSOLE") && strings.Contains(line, "wrong user or password")
 	}

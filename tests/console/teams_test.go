@@ -169,9 +169,9 @@ func TestPeopleOfTwoTeamsSeeOnlyTheirOwnNames(t *testing.T) {
 			t.Errorf("the logout has a token: %s", page)
 		}
 	}
-	if log := s.Log(); !strings.Contains(log, `rule="allow Group:zebra all topic prefix zebra"`) ||
-		!strings.Contains(log, "administration principal=User:zebra") || anyToken.MatchString(log+s.log()) {
-		t.Errorf("the logs lack the person or the rule, or have a token:\n%s%s", log, s.log())
+	s.AwaitLog(`rule="allow Group:zebra all topic prefix zebra"`, "administration principal=User:zebra")
+	if logs := s.Log() + s.log(); anyToken.MatchString(logs) {
+		t.Errorf("the logs have a token:\n%s", logs)
 	}
 }
 

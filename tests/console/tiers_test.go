@@ -240,7 +240,8 @@ func TestKeysOfTheStoreAreInNoPageOrLog(t *testing.T) {
 		tab.Visit(page)
 		tab.ExpectNot(id, secret)
 	}
-	if log := b.Log(); !strings.Contains(log, "not today") || strings.Contains(log, id) || strings.Contains(log, secret) {
+	b.AwaitLog("not today")
+	if log := b.Log(); strings.Contains(log, id) || strings.Contains(log, secret) {
 		t.Errorf("the log is:\n%s", log)
 	}
 }

@@ -44,7 +44,8 @@ func TestU4DeletedTopicsGoBeforeTheDiskIsFull(t *testing.T) {
 	if err != nil || len(kept) != 2 || kept[0].Name != "newer" {
 		t.Errorf("kept are %+v, %v", kept, err)
 	}
-	if log := b.Log(); strings.Contains(log, "records refused") || !strings.Contains(log, "disk space on node 1") {
-		t.Errorf("records were refused, or the purge is not logged:\n%s", log)
+	b.AwaitLog("disk space on node 1")
+	if log := b.Log(); strings.Contains(log, "records refused") {
+		t.Errorf("records were refused:\n%s", log)
 	}
 }

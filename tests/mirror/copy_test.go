@@ -109,9 +109,7 @@ func TestRecordsThatRetentionMayHaveTakenAreReported(t *testing.T) {
 	west.awaitTopic("orders", protocol.MirrorCopying, "deleted the offsets 10 to 14")
 	west.awaitBounds("orders", 15, 20)
 	west.awaitCopy(east, "orders")
-	if !strings.Contains(west.Node(1).Log(), "a copy lacks records") {
-		t.Error("the log has no warning")
-	}
+	west.Node(1).AwaitLog("a copy lacks records")
 }
 
 func TestM5LogStartFollowsTheSource(t *testing.T) {

@@ -81,9 +81,7 @@ func loseEachFile(t *testing.T, lose func(path string) error) {
 	if len(tried) < 15 {
 		t.Errorf("only these kinds were found: %v", tried)
 	}
-	if !strings.Contains(node.Log(), "copied anew from the leader") {
-		t.Error("no log was copied anew")
-	}
+	node.AwaitLog("copied anew from the leader")
 }
 
 // filesByKind returns a path for each kind of file in a node's data directory.

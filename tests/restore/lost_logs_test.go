@@ -98,7 +98,7 @@ func TestEmptiedReplicaWaitsForAFullerOne(t *testing.T) {
 	c.stop(2)
 	c.must(os.RemoveAll(filepath.Join(c.Node(2).Data, dir)))
 	c.Node(2).Start()
-	c.awaitLog(2, lostLog)
+	c.Node(2).AwaitLog(lostLog)
 	c.Node(1).Start()
 	wait.Until(c.t, patience, "both replicas in sync", func() bool {
 		_, inSync, err := broker.Topic(t.Context(), client, "pair")
@@ -118,7 +118,7 @@ func TestOnlyReplicaWithLostFilesWaitsForAnOperator(t *testing.T) {
 	c.stop(2)
 	c.must(os.RemoveAll(filepath.Join(c.Node(2).Data, dir)))
 	c.Node(2).Start()
-	c.awaitLog(2, "partitions have no leader: their last in-sync replica has lost")
+	c.Node(2).AwaitLog("partitions have no leader: their last in-sync replica has lost")
 	c.troupe("partition", "elect", "pair/0", "--unclean", "-b", c.Node(2).Addr)
 	c.write(c.NewClient(t), "new", 3)
 	if n := len(c.ReadAll(t, "pair", 1)); n != 3 {

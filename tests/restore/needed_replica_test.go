@@ -103,7 +103,7 @@ func TestANeededReplicaOfACompactedTopicHeals(t *testing.T) {
 		return len(purged) > 0
 	})
 	c.restartWithoutSegment(2, 0)
-	c.awaitLog(2, "damaged segments replaced from another replica")
+	c.Node(2).AwaitLog("damaged segments replaced from another replica")
 	if strings.Contains(c.Node(2).Log(), "damaged log set aside") {
 		t.Error("the replica has left the ISR")
 	}

@@ -39,7 +39,7 @@ func TestFilesThatWerePutBackNeedAnElection(t *testing.T) {
 	c.stop(2)
 	c.must(os.Rename(dir, away))
 	c.Node(2).Start()
-	c.awaitLog(2, "partitions have no leader: their last in-sync replica has lost")
+	c.Node(2).AwaitLog("partitions have no leader: their last in-sync replica has lost")
 	c.stop(2)
 	c.must(os.RemoveAll(dir))
 	c.must(os.Rename(away, dir))
@@ -79,7 +79,7 @@ func TestNodeThatStartedEmptyIsElectedLast(t *testing.T) {
 	c.Node(2).Data = own
 	c.Node(2).Start()
 	c.electUnclean()
-	c.awaitLog(2, "committed records set aside")
+	c.Node(2).AwaitLog("committed records set aside")
 	c.wantPair(10)
 	c.troupe("salvage", "produce", "pair/0", c.aside(2)[0].Path, "-b", c.Node(3).Addr)
 	c.wantPair(20)

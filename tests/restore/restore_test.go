@@ -7,7 +7,6 @@ package restore
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -160,13 +159,6 @@ func (c *cluster) awaitWitnessed(backup string, by int32) {
 	})
 }
 
-func (c *cluster) awaitLog(n int32, text string) {
-	c.t.Helper()
-	wait.Until(c.t, patience, fmt.Sprintf("%q in the log of node %d", text, n), func() bool {
-		return strings.Contains(c.Node(n).Log(), text)
-	})
-}
-
 // backUpMajority backs up nodes 2 and 3 at 100 records. It returns at 200, with all nodes running.
 func (c *cluster) backUpMajority() (second, third string) {
 	c.produce()
@@ -192,7 +184,7 @@ func TestOlderCopyOfTheLastLeaderCatchesUp(t *testing.T) {
 	c.Node(3).Data = backup
 	c.StartAll()
 	c.wantRecords(200)
-	c.awaitLog(3, "the data directory is an older copy")
+	c.Node(3).AwaitLog("the data directory is an older copy")
 
 	// The new id lasts, and the node leads like any other.
 	c.stop(3)
@@ -238,9 +230,9 @@ func TestOlderCopiesOfAMajorityWaitForARecovery(t *testing.T) {
 	// One after the other, so that each meets node 1 however slow the machine is.
 	for _, n := range []int32{2, 3} {
 		c.Node(n).Begin()
-		c.awaitLog(n, "the data directory is an older copy")
+		c.Node(n).AwaitLog("the data directory is an older copy")
 	}
-	c.awaitLog(3, "troupe cluster recover")
+	c.Node(3).AwaitLog("troupe cluster recover")
 	for _, b := range c.Nodes {
 		b.Kill()
 	}
@@ -297,8 +289,8 @@ func TestRecoveryFromOneSurvivor(t *testing.T) {
 	c.Node(3).Start() // it was not lost after all, and has its old metadata
 	c.produce()
 	c.wantRecords(200)
-	c.awaitLog(3, "the cluster was recovered on another node")
-	c.awaitLog(1, "troupe partition elect --unclean --all")
+	c.Node(3).AwaitLog("the cluster was recovered on another node")
+	c.Node(1).AwaitLog("troupe partition elect --unclean --all")
 	c.troupe("partition", "elect", "--unclean", "--all", "-b", c.Node(2).Addr)
 	client := c.NewClient(t)
 	wait.Until(c.t, patience, "a leader for each partition", func() bool {
@@ -342,7 +334,7 @@ func TestDivergedNodeKeepsItsRecords(t *testing.T) {
 	c.Node(2).Begin()
 	c.Node(3).Start()
 	c.Node(1).Begin()
-	c.awaitLog(1, "contradicts this node's")
+	c.Node(1).AwaitLog("contradicts this node's")
 	if code := c.Node(1).Wait(); code != 1 {
 		t.Fatalf("node 1 ends with code %d", code)
 	}
@@ -385,7 +377,7 @@ func TestRecoveryFromAStaleNodeSetsRecordsAside(t *testing.T) {
 	}
 	c.wantRecords(100)
 
-	c.awaitLog(2, "committed records set aside")
+	c.Node(2).AwaitLog("committed records set aside")
 	files := c.aside(2)
 	if len(files) != 1 || files[0].First != 100 || files[0].Next != 110 {
 		t.Fatalf("set aside: %+v", files)

@@ -42,8 +42,8 @@ func TestRevertedRetentionSetsTheLogAside(t *testing.T) {
 	c.Node(1).Data = backup
 	c.Node(1).Start()
 	c.Node(2).Start()
-	c.awaitLog(2, "setting=retention.ms was=-1")
-	c.awaitLog(2, "old segments were deleted")
+	c.Node(2).AwaitLog("setting=retention.ms was=-1")
+	c.Node(2).AwaitLog("old segments were deleted")
 	c.wantAside(2, 0, 3) // and nothing of orders, whose settings are the same
 	wait.Until(c.t, patience, "the superseded metadata removed", func() bool {
 		_, err := os.Stat(filepath.Join(c.Node(2).Data, image.SupersededFile))
@@ -107,9 +107,7 @@ func TestAReplicaThatMissedATombstoneStartsOver(t *testing.T) {
 	if got := keys(); slices.Contains(got, "gone") || !slices.Contains(got, "first") || !slices.Contains(got, "second") {
 		t.Errorf("the keys are %v", got)
 	}
-	if !strings.Contains(c.Node(3).Log(), "follower starts over") {
-		t.Error("node 3 has not logged that node 1 starts over")
-	}
+	c.Node(3).AwaitLog("follower starts over")
 	if files := c.aside(1); len(files) > 0 {
 		t.Errorf("node 1 has lost nothing, and has set aside %+v", files)
 	}

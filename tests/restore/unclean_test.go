@@ -113,7 +113,7 @@ func afterEachLoss(t *testing.T, test func(t *testing.T, lose func(*cluster))) {
 
 func (c *cluster) wantAside(n int32, first, next int64) {
 	c.t.Helper()
-	c.awaitLog(n, "committed records set aside")
+	c.Node(n).AwaitLog("committed records set aside")
 	if files := c.aside(n); len(files) != 1 || files[0].First != first || files[0].Next != next {
 		c.t.Errorf("set aside: %+v, want %d to %d", files, first, next)
 	}
@@ -213,7 +213,7 @@ func TestAReplicaThatMovedAfterAnUncleanElectionIsSetAside(t *testing.T) {
 				c.Node(2).Kill()
 				c.Node(2).Start()
 			}
-			c.awaitLog(2, "committed records set aside")
+			c.Node(2).AwaitLog("committed records set aside")
 			wait.Until(c.t, patience, "the lost records set aside", func() bool {
 				return slices.ContainsFunc(c.aside(2), func(f asideFile) bool { return f.First <= 10 && f.Next == 20 })
 			})
@@ -259,7 +259,7 @@ func testLostMarkers(t *testing.T, lose func(*cluster)) {
 	})
 	lose(c)
 	c.Node(2).Start()
-	c.awaitLog(1, "transaction aborted: its outcome was lost")
+	c.Node(1).AwaitLog("transaction aborted: its outcome was lost")
 	delete(producers, "forgotten") // a recovery fences it
 	begin("forgotten", "next")
 	end("forgotten", kgo.TryCommit)
@@ -315,7 +315,7 @@ func TestUncleanElectionMovesJetStreamConsumersBack(t *testing.T) {
 	pass("lost")
 	c.electStale()
 	pass("new")
-	c.awaitLog(1, "consumer moved back")
+	c.Node(1).AwaitLog("consumer moved back")
 }
 
 func TestSourcesMoveBackAndMirrorsReportIt(t *testing.T) { afterEachLoss(t, testCopiesAfterLoss) }

@@ -158,7 +158,7 @@ func changedURL(t *testing.T, s3 *servers.S3) {
 	}
 
 	c.restart("").AwaitReady()
-	must(t, lacks(b.Log(), "the cluster has records in an object store, and this node has none"))
+	b.AwaitLog("the cluster has records in an object store, and this node has none")
 	records = append(records, c.fill("orders", 0, 100)...)
 	if start, local := c.offset("orders", 0, earliest), c.offset("orders", 0, earliestLocal); start != 0 || local != 100 {
 		t.Fatalf("without a URL, the log starts at %d and the disk at %d", start, local)
@@ -223,8 +223,8 @@ func damagedObjects(t *testing.T, s3 *servers.S3) {
 			if err != kerr.CorruptMessage {
 				t.Fatalf("object %d is damaged, and a consumer gets %v, %v", i, r, err)
 			}
-			must(t, lacks(c.Node(1).Log(), fmt.Sprintf("offsets %d to %d cannot be read from the object %s", base, bases[i+1]-1,
-				strings.TrimPrefix(names[i], "damage/"))))
+			c.Node(1).AwaitLog(fmt.Sprintf("offsets %d to %d cannot be read from the object %s", base, bases[i+1]-1,
+				strings.TrimPrefix(names[i], "damage/")))
 		} else if err != nil || !bytes.Equal(r.Value, records[base].Value) {
 			t.Fatalf("object %d is intact, and a consumer gets %v, %v", i, r, err)
 		}

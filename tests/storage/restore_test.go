@@ -114,7 +114,9 @@ func TestTransfersOutliveTheLossOfAllDisks(t *testing.T) {
 	if got := fmt.Sprint(restored.Topics); got != "[{credits copy} {debits attach} {transfers copy}]" {
 		t.Errorf("the topics are %s", got)
 	}
-	must(t, lacks(c.Node(1).Log()+c.Node(2).Log(), `change="take over the object store"`))
+	wait.NoError(t, patience, func() error {
+		return lacks(c.Node(1).Log()+c.Node(2).Log(), `change="take over the object store"`)
+	})
 	c.checkLogsLack("does not hold the object store")
 	b = openBank(t, c)
 	transfers, debits, credits := amounts(t, b.transfers), amounts(t, b.debits), amounts(t, b.credits)

@@ -41,7 +41,7 @@ func TestWithoutTheSettingNoGroupMatches(t *testing.T) {
 	if token := n.Token("ann", "ops"); !n.mayRead(token, "orders") || n.mayRead(token, "secret") {
 		t.Error("a group has matched")
 	}
-	expect(t, n.Log(), "super.users accepts no group")
+	n.AwaitLog("super.users accepts no group")
 }
 
 // TestTokensWhoseGroupsAreUnknownAreRefused is T3.
@@ -81,7 +81,7 @@ func TestTokensWhoseGroupsAreUnknownAreRefused(t *testing.T) {
 		}
 	}
 	expect(t, n.run("", "topic", "list", "--token-file", file(t, roles(7))), "neither a text", "failed")
-	expect(t, n.Log(), "realm.roles")
+	n.AwaitLog("realm.roles")
 }
 
 func TestUnsignedTokensGiveNoGroups(t *testing.T) {
@@ -214,10 +214,8 @@ func TestCommandsKeepUsersAndGroupsApart(t *testing.T) {
 		!n.mayRead(n.Token("Group:ops"), "orders") {
 		t.Error("the deny applies to the wrong login")
 	}
-	wait.Until(t, patience, "the audit log has the denial", func() bool {
-		return strings.Contains(n.Log(), `rule="deny Group:ops read topic orders"`)
-	})
-	expect(t, n.Log(), `"access denied" principal=User:ann`, `groups="a\nlevel=ERROR,ops,sales"`)
+	n.AwaitLog(`"access denied" principal=User:ann`, `rule="deny Group:ops read topic orders"`,
+		`groups="a\nlevel=ERROR,ops,sales"`)
 	n.troupe("acl remove Group:ops --principal", "deny", "!User:Group:ops")
 }
 
