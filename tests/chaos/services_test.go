@@ -36,7 +36,7 @@ func lost(v verdict) wrong    { return v.Lost }
 func doubled(v verdict) wrong { return v.Doubled }
 func changed(v verdict) wrong { return v.Changed }
 
-// allFaults are the faults that the command runs by default. TestStreamsPasses keeps the list whole.
+// allFaults are the command's default faults. TestStreamsPasses keeps the list whole.
 var allFaults = []string{"kill-after-commit", "kill-before-commit", "stop", "pause",
 	"lost-ack", "rejected-write", "node-down"}
 
