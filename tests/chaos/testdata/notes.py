@@ -1,6 +1,7 @@
 """Appends each record to results.txt, and commits it. The arguments are quirks, or SETTING=VALUE."""
 
 import os
+import re
 import signal
 import sys
 import threading
@@ -46,7 +47,7 @@ consumer = Consumer({
     "enable.auto.commit": "auto-commit" in quirks,
     "enable.auto.offset.store": "auto-commit" not in quirks,
     "security.protocol": "SSL" if "tls" in quirks else "PLAINTEXT",
-    **dict(setting.split("=") for setting in quirks if "=" in setting),
+    **dict(setting.split("=") for setting in quirks if re.match(r"[a-z.]+=", setting)),
 })
 consumer.subscribe(["payments"])
 while True:
