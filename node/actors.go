@@ -24,6 +24,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/share"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/internal/memory/shares"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/vfs"
@@ -228,7 +229,7 @@ func groupSettings(l setting.Layers) group.Settings {
 		SessionMin:             l.Millis("group.min.session.timeout.ms"),
 		SessionMax:             l.Millis("group.max.session.timeout.ms"),
 		SizeMax:                int(l.Number("group.max.size")),
-		MetadataMax:            int(l.Number("offset.metadata.max.bytes")),
+		MetadataMax:            int(min(l.Number("offset.metadata.max.bytes"), protocol.StringBytesMax)),
 		BatchBytesMax:          int(l.Number("message.max.bytes")) * 9 / 10,
 		Retention:              time.Duration(l.Number("offsets.retention.minutes")) * time.Minute,
 		RetentionCheckInterval: l.Millis("offsets.retention.check.interval.ms"),

@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
@@ -182,7 +183,7 @@ func request(q kmsg.Request, version int16, correlation int32) []byte {
 	if q.IsFlexible() {
 		b = append(b, 1, 77, 3, 'u', 'n', 'k') // an unknown tagged field (KIP-482)
 	}
-	return q.AppendTo(b)
+	return protocol.Append(b, q)
 }
 
 // ask sends a request.
@@ -211,7 +212,7 @@ func read[R kmsg.Response](h *harness, r R, version int16, correlation int32) R 
 	if err := r.ReadFrom(b); err != nil {
 		h.t.Fatalf("the answer cannot be decoded: %v", err)
 	}
-	if again := r.AppendTo(nil); !bytes.Equal(again, b) {
+	if again := protocol.Append(nil, r); !bytes.Equal(again, b) {
 		h.t.Fatalf("the answer is not what the codec makes of it:\n%x\n%x", b, again)
 	}
 	return r

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"encoding/binary"
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -10,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // Request is a client's request from its arrival to its response. It has what a handler needs, and
@@ -112,11 +114,17 @@ func (r *Request) Offload(c stage.Context, cost time.Duration, work func() any, 
 	r.conn.onAnswer(c.Offload(cost, work), answerFunc(then), 0)
 }
 
+var errLongString = errors.New("the response has a text that is too long for the request's version")
+
 // Respond completes the request with a response, encoded in the request's version.
 func (r *Request) Respond(c stage.Context, resp kmsg.Response) {
 	resp.SetVersion(r.Version)
 	a := r.beginResponse()
-	a.Bytes = resp.AppendTo(a.Bytes)
+	a.Bytes = protocol.Append(a.Bytes, resp)
+	if a.Bytes == nil {
+		r.Refuse(c, errLongString)
+		return
+	}
 	r.endResponse(c, a)
 }
 

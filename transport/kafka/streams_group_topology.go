@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // topologyNode is the schema of a source, a processor or a sink.
@@ -30,7 +31,7 @@ func onTopologyDescription(c stage.Context, r *Request, q *kmsg.StreamsGroupTopo
 	}
 	bare := kmsg.StreamsGroupTopologyDescriptionUpdateRequest{TopologyDescription: q.TopologyDescription}
 	ask := &message.SetTopologyDescription{Group: q.Group, Member: q.MemberID, TopologyEpoch: q.TopologyEpoch,
-		Encoded: bare.AppendTo(nil)}
+		Encoded: protocol.Append(nil, &bare)}
 	askGroupCoordinator(c, r, q.Group, ask, coordinatorTimeout, message.CoordinatorNotAvailable,
 		func(c stage.Context, set *message.TopologyDescriptionSet, code message.Code) {
 			if code != message.OK {

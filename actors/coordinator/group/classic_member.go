@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/coordinator/membership"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // classicMetadata is kept for a member of a group by KIP-848 that speaks the classic protocol
@@ -36,7 +37,7 @@ func (s *classicMetadata) encode() []byte {
 	to := kbin.AppendInt32([]byte{1}, int32(s.sessionTimeout.Milliseconds()))
 	to = kbin.AppendCompactArrayLen(to, len(s.protocols))
 	for _, p := range s.protocols {
-		to = kbin.AppendCompactBytes(kbin.AppendCompactString(to, p.Name), p.Metadata)
+		to = kbin.AppendCompactBytes(protocol.AppendCompactString(to, p.Name), p.Metadata)
 		to = membership.AppendTag(to, nil)
 	}
 	return membership.AppendTag(to, nil)

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 
 	"github.com/troupe-broker/troupe/actors/coordinator/membership"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // Groups by KIP-848 are kept in Kafka's records too, in the encoding of package membership:
@@ -42,8 +43,8 @@ func (c *consumerMember) subscriptionRecord(group string) Record {
 	v := membership.NewValue()
 	v = membership.AppendNullable(v, c.instance)
 	v = membership.AppendNullable(v, c.rack)
-	v = kbin.AppendCompactString(v, c.clientID)
-	v = kbin.AppendCompactString(v, c.host)
+	v = protocol.AppendCompactString(v, c.clientID)
+	v = protocol.AppendCompactString(v, c.host)
 	v = membership.AppendStrings(v, c.topicNames)
 	v = membership.AppendNullable(v, c.pattern)
 	v = kbin.AppendInt32(v, int32(c.rebalanceTimeout.Milliseconds()))

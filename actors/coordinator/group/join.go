@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // joinGroup is S53-S59. A new client becomes a member or is given a member id; a known member
@@ -74,7 +75,7 @@ func (g *Groups) replyJoinError(to Caller, id string, code message.Code) {
 
 func (g *Groups) joinNew(now time.Time, o *Group, from Caller, m *message.JoinGroup) {
 	if m.Instance != "" {
-		id := m.Instance + "-" + g.env.NewUUID().String()
+		id := g.newMemberID(m.Instance)
 		if old := o.staticMember(m.Instance); old != nil {
 			g.replaceStaticMember(now, o, old, id, from, m)
 			return
@@ -82,7 +83,7 @@ func (g *Groups) joinNew(now time.Time, o *Group, from Caller, m *message.JoinGr
 		g.addMember(now, o, id, from, m)
 		return
 	}
-	id := m.ClientID + "-" + g.env.NewUUID().String()
+	id := g.newMemberID(m.ClientID)
 	if !m.RequireMemberID {
 		g.addMember(now, o, id, from, m)
 		return
@@ -196,4 +197,10 @@ func (o *Group) joinResponse(m *member, leads bool) *message.GroupJoined {
 		}
 	}
 	return a
+}
+
+// newMemberID cuts a prefix with which the ID would not fit into the group's record.
+func (g *Groups) newMemberID(prefix string) string {
+	suffix := "-" + g.env.NewUUID().String()
+	return prefix[:min(len(prefix), protocol.StringBytesMax-len(suffix))] + suffix
 }

@@ -51,7 +51,7 @@ func offsetRecord(group, topic string, partition int32, is *offset) Record {
 		if is.storesID && is.expireTime != 0 {
 			value.UnknownTags.Set(expiresTag, binary.BigEndian.AppendUint64(nil, uint64(is.expireTime)))
 		}
-		r.Value = value.AppendTo(nil)
+		r.Value = protocol.Append(nil, &value)
 	}
 	return r
 }

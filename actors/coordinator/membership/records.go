@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // A key is the record's type and strings of the classic encoding. A value is its version, 0, and a
@@ -43,7 +44,7 @@ func AppendNullable(to []byte, s string) []byte {
 	if s == "" {
 		return kbin.AppendCompactNullableString(to, nil)
 	}
-	return kbin.AppendCompactString(to, s)
+	return protocol.AppendCompactString(to, s)
 }
 
 // AppendArray appends the number of elements, and then each of them.
@@ -57,7 +58,7 @@ func AppendArray[T any](to []byte, all []T, each func(to []byte, one T) []byte) 
 
 // AppendStrings appends an array of strings.
 func AppendStrings(to []byte, texts []string) []byte {
-	return AppendArray(to, texts, kbin.AppendCompactString)
+	return AppendArray(to, texts, protocol.AppendCompactString)
 }
 
 // Runs splits a list wherever the key of its elements changes.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/coordinator/membership"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // A share group is kept in Kafka's records:
@@ -39,8 +40,8 @@ func (g *Group) writeEpoch(e membership.Env) {
 
 func (s subscription) encode() []byte {
 	v := membership.AppendNullable(membership.NewValue(), s.rack)
-	v = kbin.AppendCompactString(v, s.clientID)
-	v = kbin.AppendCompactString(v, s.host)
+	v = protocol.AppendCompactString(v, s.clientID)
+	v = protocol.AppendCompactString(v, s.host)
 	return membership.AppendTag(membership.AppendStrings(v, s.topics), nil)
 }
 
@@ -77,7 +78,7 @@ func encodeTopics(awaited, withState []stateTopic) []byte {
 
 func appendTopics(v []byte, all []stateTopic) []byte {
 	return membership.AppendArray(v, all, func(to []byte, t stateTopic) []byte {
-		to = kbin.AppendCompactString(kbin.AppendUuid(to, t.id), t.name)
+		to = protocol.AppendCompactString(kbin.AppendUuid(to, t.id), t.name)
 		to = kbin.AppendCompactArrayLen(to, int(t.partitions))
 		for index := range t.partitions {
 			to = kbin.AppendInt32(to, index)

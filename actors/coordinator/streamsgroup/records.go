@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/coordinator/membership"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // A streams group is kept in Kafka's records:
@@ -84,7 +85,7 @@ func appendAssignment(to []byte, a assignment, since map[task]int32) []byte {
 
 func appendTasks(to []byte, tasks taskSet, since map[task]int32) []byte {
 	return membership.AppendArray(to, tasks.bySubtopology(), func(to []byte, run []task) []byte {
-		to = kbin.AppendCompactString(to, run[0].subtopology)
+		to = protocol.AppendCompactString(to, run[0].subtopology)
 		to = membership.AppendArray(to, run, func(to []byte, t task) []byte { return kbin.AppendInt32(to, t.partition) })
 		if since == nil {
 			return endStruct(to)
@@ -113,7 +114,7 @@ func readTasks(d *membership.Decoder, since map[task]int32) taskSet {
 }
 
 func appendPair(to []byte, key, value string) []byte {
-	return endStruct(kbin.AppendCompactString(kbin.AppendCompactString(to, key), value))
+	return endStruct(protocol.AppendCompactString(protocol.AppendCompactString(to, key), value))
 }
 
 // readStructs reads an array of structs. each reads the fields of one up to its tags.
@@ -128,15 +129,15 @@ func readStructs[T any](d *membership.Decoder, each func() T) []T {
 func (p profile) encode() []byte {
 	v := membership.AppendNullable(membership.NewValue(), p.instance)
 	v = membership.AppendNullable(v, p.rack)
-	v = kbin.AppendCompactString(v, p.clientID)
-	v = kbin.AppendCompactString(v, p.host)
+	v = protocol.AppendCompactString(v, p.clientID)
+	v = protocol.AppendCompactString(v, p.host)
 	v = kbin.AppendInt32(v, p.rebalanceMillis)
 	v = kbin.AppendInt32(v, p.topologyEpoch)
-	v = kbin.AppendCompactString(v, p.process)
+	v = protocol.AppendCompactString(v, p.process)
 	if p.endpoint == nil {
 		v = kbin.AppendInt8(v, -1)
 	} else {
-		v = endStruct(kbin.AppendUint16(kbin.AppendCompactString(kbin.AppendInt8(v, 1), p.endpoint.Host), p.endpoint.Port))
+		v = endStruct(kbin.AppendUint16(protocol.AppendCompactString(kbin.AppendInt8(v, 1), p.endpoint.Host), p.endpoint.Port))
 	}
 	return endStruct(membership.AppendArray(v, p.tags, func(to []byte, t kmsg.StreamsGroupHeartbeatRequestClientTag) []byte {
 		return appendPair(to, t.Key, t.Value)
@@ -159,7 +160,7 @@ func readProfile(d *membership.Decoder) profile {
 func encodeTopology(t *kmsg.StreamsGroupHeartbeatRequestTopology) []byte {
 	v := kbin.AppendInt32(membership.NewValue(), t.Epoch)
 	return endStruct(membership.AppendArray(v, t.Subtopologies, func(to []byte, s subtopology) []byte {
-		to = kbin.AppendCompactString(to, s.SubtopologyID)
+		to = protocol.AppendCompactString(to, s.SubtopologyID)
 		to = membership.AppendStrings(to, s.SourceTopics)
 		to = membership.AppendStrings(to, s.SourceTopicRegex)
 		to = membership.AppendArray(to, s.StateChangelogTopics, appendTopicInfo)
@@ -175,7 +176,7 @@ func encodeTopology(t *kmsg.StreamsGroupHeartbeatRequestTopology) []byte {
 }
 
 func appendTopicInfo(to []byte, t kmsg.TopicInfo) []byte {
-	to = kbin.AppendInt16(kbin.AppendInt32(kbin.AppendCompactString(to, t.Topic), t.NumPartitions), t.ReplicationFactor)
+	to = kbin.AppendInt16(kbin.AppendInt32(protocol.AppendCompactString(to, t.Topic), t.NumPartitions), t.ReplicationFactor)
 	return endStruct(membership.AppendArray(to, t.Configs, func(to []byte, c kmsg.TopicInfoConfig) []byte { return appendPair(to, c.Key, c.Value) }))
 }
 
