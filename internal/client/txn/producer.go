@@ -7,10 +7,8 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
 )
@@ -33,19 +31,6 @@ type Config struct {
 	Control *kgo.Client
 }
 
-// OneAttempt gives the requests that commit one attempt, and all others the time of retryTimeout.
-//
-// An attempt that is given up could arrive within a later transaction, and commit a part of it or
-// older offsets. So the caller must learn of it, and take a new producer epoch.
-func OneAttempt(retryTimeout func(key int16) time.Duration) kgo.Opt {
-	return kgo.RetryTimeoutFn(func(key int16) time.Duration {
-		if k := kmsg.Key(key); k == kmsg.TxnOffsetCommit || k == kmsg.EndTxn {
-			return time.Nanosecond
-		}
-		return retryTimeout(key)
-	})
-}
-
 // Producer writes the transactions of one transactional ID, for one goroutine at a time.
 //
 // After an error, no transaction begins until Abort has succeeded, or Disconnect and Connect have
@@ -58,6 +43,7 @@ type Producer struct {
 	// kafka is nil unless the coordinator has ended the transactions of all earlier clients.
 	kafka *kgo.Client
 	kill  context.CancelFunc
+	ends  *endCounter
 	// id and epoch are those with which the last transaction began; id is -1 without them. franz-go
 	// can take a new epoch by itself, which aborts the records so far. The offsets must then be
 	// refused.
@@ -102,7 +88,8 @@ func (p *Producer) Connect(ctx context.Context) error {
 		return err
 	}
 	alive, kill := context.WithCancel(p.config.Context)
-	kafka, err := p.config.NewClient(kgo.WithContext(alive), kgo.TransactionalID(p.config.ID))
+	p.ends = new(endCounter)
+	kafka, err := p.config.NewClient(kgo.WithContext(alive), kgo.TransactionalID(p.config.ID), kgo.WithHooks(p.ends))
 	if err != nil {
 		kill()
 		return err
@@ -158,7 +145,7 @@ func (p *Producer) Commit(ctx context.Context) (Outcome, error) {
 	if err := p.awaitPartitions(ctx); err != nil {
 		return Aborted, err
 	}
-	err := p.kafka.EndTransaction(ctx, kgo.TryCommit)
+	err := p.end(ctx, kgo.TryCommit)
 	p.open = err != nil
 	return OutcomeOf(err), err
 }
@@ -184,7 +171,7 @@ func (p *Producer) Abort(ctx context.Context) error {
 	defer context.AfterFunc(ctx, p.kill)()
 	err := p.kafka.AbortBufferedRecords(ctx)
 	if err == nil {
-		err = p.kafka.EndTransaction(ctx, kgo.TryAbort)
+		err = p.end(ctx, kgo.TryAbort)
 	}
 	p.open = err != nil
 	return p.config.Explain(err)
