@@ -110,11 +110,11 @@ func encoderPool(c Codec, level int) (*sync.Pool, func() (encoder, error)) {
 			n = 0
 		}
 		return &lz4s[n], func() (encoder, error) { return newLz4(n) }
-	case Zstd:
+	case Zstd: // above SpeedBestCompression, an encoder takes 100 MB
 		if level == DefaultLevel {
 			level = 3
 		}
-		l := zstd.EncoderLevelFromZstd(level)
+		l := min(zstd.EncoderLevelFromZstd(level), zstd.SpeedBestCompression)
 		return &zstds[l], func() (encoder, error) { return newZstdEncoder(l) }
 	}
 	return nil, nil

@@ -49,8 +49,8 @@ func parseCodec(name, levelText string) (codec, error) {
 		return nil, fmt.Errorf("the table property write.parquet.compression-level is %.40q, not a number", levelText)
 	}
 	switch strings.ToLower(strings.TrimSpace(name)) {
-	case "", "zstd":
-		return zstdCodec(zstd.EncoderLevelFromZstd(level)), nil
+	case "", "zstd": // above SpeedBestCompression, an encoder takes 100 MB
+		return zstdCodec(min(zstd.EncoderLevelFromZstd(level), zstd.SpeedBestCompression)), nil
 	case "snappy":
 		return &parquet.Snappy, nil
 	case "gzip":
