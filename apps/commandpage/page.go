@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/troupe-broker/troupe/internal/format/switches"
 )
 
 const commandsPreface = `# Commands
@@ -204,7 +206,7 @@ func (p *commandsPage) writeFlags(c *cobra.Command) {
 
 // flagRows returns a table row for each line of the flags in a command's help.
 func flagRows(c *cobra.Command) (rows []string) {
-	for line := range strings.Lines(c.LocalFlags().FlagUsages()) {
+	for line := range strings.Lines(switches.Plain(c.LocalFlags()).FlagUsages()) {
 		name, usage, _ := strings.Cut(strings.TrimSpace(line), "   ")
 		name = strings.ReplaceAll(name, "|", `\|`)
 		rows = append(rows, fmt.Sprintf("| `%s` | %s |\n", name, markdownText.Replace(strings.TrimSpace(usage))))

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/apps/chaos"
 	"github.com/troupe-broker/troupe/apps/kafkaimage"
+	"github.com/troupe-broker/troupe/internal/format/switches"
 	"github.com/troupe-broker/troupe/internal/format/units"
 	"github.com/troupe-broker/troupe/internal/memory"
 )
@@ -128,6 +129,7 @@ func newRoot() *cobra.Command {
 	root.Flags().Bool("version", false, "print the version")
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SuggestionsMinimumDistance = 2
+	switches.ListPlainly(root)
 	return root
 }
 

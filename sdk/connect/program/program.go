@@ -25,6 +25,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/worker/cli"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
+	"github.com/troupe-broker/troupe/internal/format/switches"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/format/when"
 	"github.com/troupe-broker/troupe/internal/memory"
@@ -44,6 +45,7 @@ func Main(connectors ...*connect.Connector) {
 	root := &cobra.Command{Use: p.Name, Short: "Connectors for Kafka", SilenceErrors: true, SilenceUsage: true,
 		PersistentPreRun: func(*cobra.Command, []string) { hasBegun = true }}
 	root.AddCommand(cli.Run(p), cli.Worker(p))
+	switches.ListPlainly(root)
 	c, err := root.ExecuteContextC(context.Background())
 	if err == nil {
 		os.Exit(0)
