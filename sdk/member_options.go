@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"reflect"
 	"regexp"
 	"slices"
 	"time"
@@ -118,8 +117,8 @@ func (m *member) checkNames() error {
 
 func (m *member) checkOptions(probe *kgo.Client) error {
 	on := func(option any) bool { return probe.OptValue(option) == true }
-	topics := reflect.ValueOf(probe.OptValue(kgo.ConsumeTopics))
-	other := slices.ContainsFunc(topics.MapKeys(), func(name reflect.Value) bool { return !slices.Contains(m.topics, name.String()) })
+	topics := probe.OptValue(kgo.ConsumeTopics).([]string)
+	other := slices.ContainsFunc(topics, func(name string) bool { return !slices.Contains(m.topics, name) })
 	switch {
 	case other || on(kgo.ConsumeRegex):
 		return errors.New("kgo.ConsumeTopics and kgo.ConsumeRegex cannot add topics: use sdk.NewGroup or sdk.NewPatternGroup")

@@ -14,7 +14,7 @@ import (
 
 // knownServer is set for the version of nats-server whose internals were checked. A program that
 // imports Troupe can have a newer one. The compiler then leaves out the code that depends on them.
-const knownServer = server.VERSION == "2.15.2"
+const knownServer = server.VERSION == "2.15.4"
 
 // acceptLeaf has the server treat a connection as one that a leaf node has made.
 //

@@ -76,11 +76,15 @@ func cutPublication(input []byte) (p publication, rest []byte, ok bool) {
 			return p, nil, false
 		}
 	}
-	return p, rest[size+len(lineEnd):], !isReserved(p.subject) && !isReserved(p.reply) && !hasPrefix(p.reply, ackPrefix)
+	return p, rest[size+len(lineEnd):], !isReserved(p.subject) && !isReserved(p.reply) && !hasPrefix(p.reply, jetStreamPrefix)
 }
 
-// ackPrefix begins the replies of deliveries, which no client may give to a message.
-const ackPrefix = "$JS.ACK."
+const (
+	// jetStreamPrefix begins the replies that no client may give to a message.
+	jetStreamPrefix = "$JS."
+	// ackPrefix begins the replies of deliveries.
+	ackPrefix = jetStreamPrefix + "ACK."
+)
 
 // isReserved reports whether a subject is one of those that the server keeps for itself.
 func isReserved[S string | []byte](s S) bool {

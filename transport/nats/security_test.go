@@ -3,6 +3,7 @@ package nats
 import (
 	"errors"
 	"net/netip"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -178,7 +179,7 @@ func TestResponsesDoNotReachStreams(t *testing.T) {
 // has asked for a response there, and cannot ask for one there itself.
 func TestResponsesGrantNoRights(t *testing.T) {
 	l, _ := secured(t, topicRule(kmsg.ACLOperationRead), topicRule(kmsg.ACLOperationWrite))
-	root, _ := client(t, l, "root")
+	root, rootProblems := client(t, l, "root")
 	alice, problems := client(t, l, "alice")
 	got := make(chan *nats.Msg, 10)
 	if _, err := alice.ChanSubscribe("orders.*", got); err != nil {
@@ -196,6 +197,12 @@ func TestResponsesGrantNoRights(t *testing.T) {
 		}
 		if err := root.PublishRequest("orders.1", reply, nil); err != nil {
 			t.Fatal(err)
+		}
+		if strings.HasPrefix(reply, jetStreamPrefix) { // nobody may ask for a response there
+			if err := await(t, rootProblems); !errors.Is(err, nats.ErrPermissionViolation) {
+				t.Errorf("a super user's request with the reply %s: %v", reply, err)
+			}
+			continue
 		}
 		if err := await(t, got).Respond(nil); err != nil {
 			t.Fatal(err)

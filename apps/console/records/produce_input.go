@@ -52,7 +52,7 @@ func readPart(r *web.Request, part decode.Part) (p inputPart, err error) {
 func checkJSON(written string) error {
 	err := json.Unmarshal([]byte(written), new(json.RawMessage))
 	if fault, ok := errors.AsType[*json.SyntaxError](err); ok {
-		before := written[:min(max(int(fault.Offset)-1, 0), len(written))]
+		before := written[:text.JSONFault(written, fault)]
 		return fmt.Errorf("is not JSON at line %d, column %d: %w",
 			strings.Count(before, "\n")+1, len(before)-strings.LastIndex(before, "\n"), err)
 	}

@@ -20,7 +20,7 @@ func presign(keys AWSKeys, host, region string) url.Values {
 	now := time.Now().UTC().Format("20060102T150405Z")
 	scope := now[:8] + "/" + region + "/kafka-cluster/aws4_request"
 	query := url.Values{"Action": {"kafka-cluster:Connect"}, "X-Amz-Algorithm": {algorithm}, "X-Amz-Date": {now},
-		"X-Amz-Credential": {keys.ID + "/" + scope}, "X-Amz-Expires": {"300"}, "X-Amz-SignedHeaders": {"host"}}
+		"X-Amz-Credential": {keys.ID + "/" + scope}, "X-Amz-Expires": {"900"}, "X-Amz-SignedHeaders": {"host"}}
 	if keys.Token != "" {
 		query.Set("X-Amz-Security-Token", keys.Token)
 	}

@@ -45,7 +45,7 @@ func checkJSON(content string) error {
 		err := json.Unmarshal([]byte(content[start:]), new(json.RawMessage))
 		end := len(content)
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-			end = max(start+int(syntax.Offset)-1, 0)
+			end = start + text.JSONFault(content[start:], syntax)
 		}
 		if rest := content[end:]; strings.IndexAny(rest, "'“”„‘’") == 0 {
 			err = errors.New(`JSON has straight double quotes (") around names and texts`)

@@ -110,16 +110,30 @@ func writeAvro(schema, metadata object, records []any) ([]byte, error) {
 		return nil, err
 	}
 	var out bytes.Buffer
-	w, err := ocf.NewWriter(&out, compiled, ocf.WithSchema(string(text)), ocf.WithMetadata(headerValues(metadata)),
-		ocf.WithCodec(ocf.DeflateCodec(flate.BestSpeed)))
+	w, err := ocf.NewWriter(&out, compiled, ocf.WithMetadata(headerValues(metadata)), ocf.WithCodec(ocf.DeflateCodec(flate.BestSpeed)))
 	if err != nil {
 		return nil, err
 	}
 	for _, r := range records {
 		err = cmp.Or(err, w.Encode(r))
 	}
-	err = cmp.Or(err, w.Close())
-	return out.Bytes(), err
+	if err := cmp.Or(err, w.Close()); err != nil {
+		return nil, err
+	}
+	return withSchemaText(out.Bytes(), text)
+}
+
+// withSchemaText replaces the schema in the header of a container file by one with the same
+// encoding. The library refuses to write other names than it works with.
+func withSchemaText(file, schema []byte) ([]byte, error) {
+	var header avroHeader
+	blocks, err := headerSchema().Decode(file, &header)
+	if err != nil {
+		return nil, err
+	}
+	header.Meta["avro.schema"] = schema
+	start, err := headerSchema().Encode(&header)
+	return append(start, blocks...), err
 }
 
 // headerValues turns all values but strings into JSON.

@@ -1,0 +1,14 @@
+package text
+
+import (
+	"encoding/json"
+	"unicode/utf8"
+)
+
+// JSONFault returns the index of the character at which json.Unmarshal has refused a text. The
+// error's own offset is behind that character, which can have several bytes.
+func JSONFault(content string, err *json.SyntaxError) int {
+	read := content[:min(max(int(err.Offset), 0), len(content))]
+	_, size := utf8.DecodeLastRuneInString(read)
+	return len(read) - size
+}
