@@ -21,7 +21,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       # Tests create namespaces and loop devices, and mount small disks.
       options: --privileged --init --volume /dev:/dev
     env:
@@ -34,13 +34,14 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --system --add safe.directory '*'
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 20
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - run: |
+          micromamba create --quiet --yes --prefix /opt/languages --override-channels --channel conda-forge \
+            "python=$(cat .python-version)" openjdk=25 maven=3.10 nodejs=26
+          echo /opt/languages/bin >>"$GITHUB_PATH"
       - uses: actions/cache@v4
         if: env.IS_GATE == 'true'
         with:

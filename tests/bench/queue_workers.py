@@ -42,7 +42,7 @@ def worker(client):
         jars = (SUITES / "kafka-tools-4.4.0/classpath").read_text().strip().split(":")
         classpath = ":".join(jar for jar in jars if not jar.endswith("-test.jar"))  # those turn on the debug log
         return ["java", "-cp", classpath, SOURCES / "TimedWorker.java"]
-    return [SUITES / "registry-python-2.16.1/venv/bin/python", SOURCES / "timed_worker.py"]
+    return [SUITES / "registry-python-2.16.2/venv/bin/python", SOURCES / "timed_worker.py"]
 
 
 def rate(brokers, partitions, millis, o):

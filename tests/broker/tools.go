@@ -12,7 +12,7 @@ import (
 func KafkaTools(t *testing.T) string {
 	t.Helper()
 	_, err := exec.LookPath("java")
-	Need(t, err != nil, "java is missing: apt-get install openjdk-17-jre-headless")
+	Need(t, err != nil, "java is missing: install JDK 25")
 	bin := findKafkaTools()
 	Need(t, bin == "", "Kafka's tools are missing: run java-tools of the client suites once, which installs them in ~/.cache/troupe-suites")
 	return bin

@@ -57,7 +57,7 @@ type services struct {
 func newServices(t *testing.T) *services {
 	s := &services{t: t, dir: t.TempDir(), python: servers.ConfluentPython(t), stops: map[string]func(){}}
 	_, err := exec.LookPath("javac")
-	broker.Need(t, err != nil, "javac is missing: apt-get install openjdk-17-jdk-headless")
+	broker.Need(t, err != nil, "javac is missing: install JDK 25")
 	s.classPath = s.dir + string(os.PathListSeparator) + kafkaJars(t)
 	run(t, "javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", s.classPath, "-d", s.dir, "../groups/testdata/CountWords.java")
 	return s

@@ -127,7 +127,7 @@ func newCounting(t *testing.T, flags ...string) *counting {
 	t.Cleanup(cancel)
 	r := &counting{t: t, ctx: ctx, tools: broker.KafkaTools(t), classes: t.TempDir(), totals: map[string]int{}}
 	_, err := exec.LookPath("javac")
-	broker.Need(t, err != nil, "javac is missing: apt-get install openjdk-17-jdk-headless")
+	broker.Need(t, err != nil, "javac is missing: install JDK 25")
 	compile := exec.CommandContext(ctx, "javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-Xlint:all,-path,-classfile", "-Werror",
 		"-cp", r.classPath(), "-d", r.classes, "testdata/CountWords.java")
 	if out, err := compile.CombinedOutput(); err != nil {

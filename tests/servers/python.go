@@ -18,7 +18,7 @@ func Python(t *testing.T) string {
 // ConfluentPython returns the path of an interpreter that has confluent-kafka with its serializers.
 func ConfluentPython(t *testing.T) string {
 	t.Helper()
-	return installed(t, "troupe-suites/registry-python-2.16.1/venv/bin/python")
+	return installed(t, "troupe-suites/registry-python-2.16.2/venv/bin/python")
 }
 
 // installed returns the path of a program in the user's cache.

@@ -1,7 +1,7 @@
 //go:build integration
 
 // Command nexmark measures sdk/streams beside Java's Kafka Streams, with queries of the Nexmark
-// benchmark. It needs Linux, Java 17 and, at its first run, Maven.
+// benchmark. It needs Linux, Java 25 and, at its first run, Maven.
 //
 //	go run -tags integration ./tests/bench/nexmark [flags] [ROW...]
 //
