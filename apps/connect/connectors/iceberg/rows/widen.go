@@ -14,7 +14,7 @@ const wideScale = 18
 
 // NarrowError is for a value that needs a column of another type.
 type NarrowError struct {
-	error
+	reason string
 	// Column is the column's ID.
 	Column int
 	// To is the next type to try. Its nested fields have no IDs.
@@ -22,6 +22,8 @@ type NarrowError struct {
 	// IsAutomatic is set if the sink may change the type unasked.
 	IsAutomatic bool
 }
+
+func (e *NarrowError) Error() string { return e.reason }
 
 func decimalType(scale int) spec.Type {
 	return spec.Type{Kind: spec.Decimal, Precision: spec.PrecisionMax, Scale: scale}
@@ -91,7 +93,7 @@ func (b *Builder) refusal(c *column, d connect.Data, cause error) error {
 	if (isDecimal && isFloat(from) && c.isInferred) || (from == spec.Boolean && r.isTypedInteger(d)) {
 		n.To = value
 	}
-	n.error = fmt.Errorf("%w: add %.200q to %s", err, c.path+":"+n.To.String(), r.TypesSetting)
+	n.reason = fmt.Sprintf("%v: add %.200q to %s", err, c.path+":"+n.To.String(), r.TypesSetting)
 	switch {
 	case r.CoercesValues:
 	case c.followsValue(d):
