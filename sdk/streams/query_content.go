@@ -5,8 +5,10 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"strconv"
 	"time"
+	"unicode/utf8"
 
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/graph"
@@ -94,14 +96,24 @@ func (c content[K, V]) show(encoded query.Row) (any, error) {
 		Row[K, V]
 		KeyHex string `json:"keyHex,omitempty"`
 	}{Row: row}
-	text, _ := json.Marshal(row.Key) // an error fails the response later
-	if bytes.Contains(text, []byte(`\ufffd`)) {
+	if losesTextInJSON(row.Key) {
 		if c.store.Windows != nil {
 			encoded.Key = c.store.Windows.Key(encoded.Key)
 		}
 		shown.KeyHex = hex.EncodeToString(encoded.Key)
 	}
 	return shown, nil
+}
+
+// losesTextInJSON reports whether JSON replaces bytes of a key that are not UTF-8. A key can also
+// contain the replacement character itself, and then it is read back unchanged.
+func losesTextInJSON[K any](key K) bool {
+	text, _ := json.Marshal(key) // an error fails the response later
+	if !bytes.ContainsRune(text, utf8.RuneError) && !bytes.Contains(text, []byte(`\ufffd`)) {
+		return false
+	}
+	var read K
+	return json.Unmarshal(text, &read) != nil || !reflect.DeepEqual(read, key)
 }
 
 func (c content[K, V]) decode(encoded query.Row) (row Row[K, V], err error) {
