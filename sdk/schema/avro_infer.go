@@ -60,7 +60,7 @@ func inferAvro[T any](goType *description, name string) (format.Source, error) {
 }
 
 var (
-	genericName = regexp.MustCompile(`invalid .*name.* "[^"]*\]"`)
+	genericName = regexp.MustCompile(`the generic type .* has no valid Avro name`)
 	packagePath = regexp.MustCompile(`[^\[\],*]*\.|·\d+`)
 	nameBreaks  = regexp.MustCompile(`\W+`)
 )
