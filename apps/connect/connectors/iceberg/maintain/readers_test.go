@@ -78,14 +78,14 @@ func (s served) print(rows [][]any) []string {
 	return lines
 }
 
-// canFilter leaves out the filters with which a reader also misses rows that Java has written.
+// canFilter leaves out the filters with which a reader also fails on rows that Java has written.
 func (s served) canFilter(reader servers.IcebergReader, column string) bool {
 	if column == "binary" || column == "fixed" { // the others get the filter's value as text
 		return reader == servers.IcebergJava
 	}
 	fields := s.Metadata().Spec().Fields
 	return len(fields) == 0 || !slices.Contains(
-		[]string{"pyiceberg identity uuid", "DuckDB identity uuid", "DuckDB bucket[7] uuid", "DuckDB truncate[3] d38"},
+		[]string{"pyiceberg identity uuid", "DuckDB truncate[3] d9", "DuckDB truncate[3] d38"},
 		fmt.Sprintf("%s %s %s", reader, fields[0].Transform, column))
 }
 
@@ -97,7 +97,7 @@ func (s served) expect(rows [][]any, filters ...servers.IcebergFilter) {
 		}
 		got, err := s.ice.TryRead(reader, s.Name().String(), filters...)
 		if want := s.print(rows); err != nil || !slices.Equal(got, want) {
-			s.t.Errorf("%s with %v reads %d rows, want %d: %.300s", reader, filters, len(got), len(want),
+			s.t.Errorf("%s with %v reads %d rows, want %d: %.1000s", reader, filters, len(got), len(want),
 				fmt.Sprint(err))
 		}
 	}
