@@ -73,7 +73,7 @@ func (r *Reader) recheck(c stage.Context, m *recheckDamage) {
 		r.removeDamage(m.Damage)
 		return
 	}
-	r.machine.Read(c.Now(), m, readOfOne(m.Partition, p.Tier, m.Err.First))
+	r.machine.Probe(c.Now(), m, readOfOne(m.Partition, p.Tier, m.Err.First))
 }
 
 // readOfOne asks for the batch at an offset, or for the tier's first one.
@@ -85,7 +85,7 @@ func readOfOne(id message.PartitionID, tier *logview.Tier, offset int64) *messag
 func (r *Reader) probe(c stage.Context, m *probeOffset) {
 	r.currentRate(c)
 	if _, p := r.image.Partition(m.partition); p != nil && p.Tier.HasRecords() {
-		r.machine.Read(c.Now(), m, readOfOne(m.partition, p.Tier, m.offset))
+		r.machine.Probe(c.Now(), m, readOfOne(m.partition, p.Tier, m.offset))
 		r.askReplicas(c, m.partition, m.offset) // the cache may hide the loss from that read
 	}
 }

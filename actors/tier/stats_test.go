@@ -49,3 +49,32 @@ func TestReaderPublishesDamageUntilItIsMended(t *testing.T) {
 		t.Errorf("timers remain: %v", r.Timers)
 	}
 }
+
+// Local retention deletes a segment as soon as its lost object is back.
+func TestDamageThatAProbeHasFoundFailsNoReadAfterTheRepair(t *testing.T) {
+	for lost := range 3 {
+		r := newReaderRig(t, "")
+		for base := range int64(3) {
+			r.upload(base, base+1, 10)
+		}
+		id := message.PartitionID{Topic: message.TopicID{1}}
+		img, _, err := image.Empty().Apply(1, &message.TopicRecord{Name: "orders", ID: id.Topic},
+			&message.PartitionRecord{Partition: id}, &message.TierRecord{Partition: id, Tier: *r.tier})
+		r.check(err)
+		r.Instance = stage.ActorFunc(func(c stage.Context) { r.reader.Receive(imageContext{c, img}) })
+		stored, err := r.store.Stat(r.objects[lost])
+		r.check(err)
+		object := make([]byte, stored.Size)
+		r.check(r.store.ReadAt(stored.Name, object, 0))
+		r.check(r.store.Delete(stored.Name))
+
+		r.Request(message.UploaderAt(1), &probeOffset{id, int64(lost)})
+		before := r.requests()
+		r.Request(message.UploaderAt(1), &probeOffset{id, int64(lost)})
+		if len(r.reader.stats.Damaged) != 1 || r.requests() != before {
+			t.Fatalf("two probes find %v, the second with %d requests", r.reader.stats.Damaged, r.requests()-before)
+		}
+		r.check(r.store.Put(stored.Name, object))
+		r.expect(int64(lost), message.OK)
+	}
+}

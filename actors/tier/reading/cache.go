@@ -40,6 +40,9 @@ type item struct {
 	retryAt time.Time
 	// ofRun is set for one of several blocks of a download. Its err may be that of another.
 	ofRun bool
+	// isUnconfirmed is set for damage that only a probe or a read ahead has met. A replica may have
+	// uploaded the object again and deleted its own copy since, so no client gets this error.
+	isUnconfirmed bool
 }
 
 // memory returns the bytes of a block. It is the zero Slice for other items.
@@ -48,8 +51,8 @@ func (it *item) memory() logview.Slice {
 	return logview.Slice{File: file}
 }
 
-// needsOwnDownload reports whether only a download of the block alone shows if it can be read.
-func (it *item) needsOwnDownload() bool { return it.ofRun && it.err != nil }
+// needsOwnDownload reports whether only a new download of the item alone shows if it can be read.
+func (it *item) needsOwnDownload() bool { return (it.ofRun && it.err != nil) || it.isUnconfirmed }
 
 // cache has the items that were used last, and holds their memory.
 type cache struct {

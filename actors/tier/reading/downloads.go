@@ -42,7 +42,7 @@ func CallsMax(limit int64) int {
 
 var errBusy = errors.New("too many reads wait for the object store")
 
-// Machine decides for one remote reader. Call Flush after Read, Search and Finish.
+// Machine decides for one remote reader. Call Flush after Read, Probe, Search and Finish.
 type Machine struct {
 	// IsOutdated is set while this node may lack changes of the metadata. An object can then be
 	// missing because it was given up, which is no damage.
@@ -98,6 +98,8 @@ type waiter struct {
 	next   func(now time.Time, value any)
 }
 
+func (w waiter) isOfClient() bool { return !w.isAhead && !w.isProbe }
+
 // New returns a machine that uses so many bytes of memory.
 func New(limit int64) *Machine {
 	return &Machine{limit: limit, cache: cache{items: map[key]*list.Element{}}, downloads: map[key]*Download{},
@@ -126,7 +128,12 @@ func (d *Download) result(i int) *item {
 // need calls next with the result of a download, now or later, unless the request fails.
 func (m *Machine) need(now time.Time, r *request, wanted *Download, next func(time.Time, any)) {
 	w := waiter{r, wanted, next}
-	if it := m.cache.get(wanted.keys[0], now); it != nil && !it.needsOwnDownload() {
+	it := m.cache.get(wanted.keys[0], now)
+	if it != nil && it.isUnconfirmed && !it.ofRun && !w.isOfClient() {
+		m.fail(r, it.err)
+		return
+	}
+	if it != nil && !it.needsOwnDownload() {
 		m.resume(now, w, it)
 		return
 	}
@@ -177,6 +184,7 @@ func (m *Machine) Finish(now time.Time, d *Download) {
 	for i := range d.keys {
 		it := d.result(i)
 		it.retryAt = now.Add(pause)
+		it.isUnconfirmed = remote.IsDamaged(d.err) && !slices.ContainsFunc(d.waiters, waiter.isOfClient)
 		m.cache.add(it, m.limit-m.reserved)
 	}
 	m.end(now, d)

@@ -44,17 +44,27 @@ type request struct {
 	// isAhead is set if the request only fills the cache, as far as ahead.
 	isAhead bool
 	ahead   window
+	// isProbe is set if the request only looks for damage.
+	isProbe bool
 }
 
 // Read answers with batches of one block.
 func (m *Machine) Read(now time.Time, caller any, q *message.ReadRemote) {
-	r := &request{ReadRemote: *q, caller: caller}
-	switch t := q.Tier.OrZero(); {
-	case q.Offset >= t.End:
+	m.read(now, &request{ReadRemote: *q, caller: caller})
+}
+
+// Probe is Read for a node that looks for damage. The damage that it finds fails no later Read.
+func (m *Machine) Probe(now time.Time, caller any, q *message.ReadRemote) {
+	m.read(now, &request{ReadRemote: *q, caller: caller, isProbe: true})
+}
+
+func (m *Machine) read(now time.Time, r *request) {
+	switch t := r.Tier.OrZero(); {
+	case r.Offset >= t.End:
 		m.fail(r, errNotUploaded)
-	case q.Offset < t.Start:
+	case r.Offset < t.Start:
 		m.fail(r, logview.ErrOffsetOutOfRange)
-	case q.Offset >= q.Limit:
+	case r.Offset >= r.Limit:
 		m.answer(r, &message.RemoteRead{})
 	default:
 		m.readTier(now, r)
