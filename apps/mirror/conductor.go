@@ -3,9 +3,6 @@ package mirror
 import (
 	"context"
 	"errors"
-	"fmt"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -229,47 +226,6 @@ func (all progress) beyondCut(t *image.Topic) (records int64) {
 		}
 	}
 	return records
-}
-
-// problems are the last errors of a conductor's parts.
-type problems struct {
-	mu sync.Mutex
-	// since has when each part began to fail.
-	since map[string]time.Time
-	// lasting are the errors that have not passed within problemPatience.
-	lasting map[string]string
-}
-
-// problemPatience is how long a part may fail before that is reported. Elections take less.
-const problemPatience = 3 * time.Second
-
-// report keeps the result of a part's last step for the status, and logs when a problem begins.
-func (l *link) report(ctx context.Context, what string, err error) {
-	p := &l.problems
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.since == nil {
-		p.since = map[string]time.Time{}
-		p.lasting = map[string]string{}
-	}
-	switch since, failed := p.since[what]; {
-	case err == nil || ctx.Err() != nil:
-		delete(p.since, what)
-		delete(p.lasting, what)
-	case !failed:
-		p.since[what] = time.Now()
-	case time.Since(since) > problemPatience:
-		if p.lasting[what] == "" {
-			l.node.Log.Warn("a mirror has a problem: "+what, "mirror", l.name, "err", err)
-		}
-		p.lasting[what] = fmt.Sprintf("%s: %v", what, err)
-	}
-}
-
-func (p *problems) all() []string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return slices.Sorted(maps.Values(p.lasting))
 }
 
 // insist repeats a call that may fail during an election.

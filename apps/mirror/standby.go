@@ -125,7 +125,7 @@ func (s *standby) gaps(img *image.Image, m *image.Mirror) readiness.Gaps {
 	f.Rights = s.rights.rightsGaps(img, known.rights)
 	f.Cuts = s.watcher.cuts.gaps(img, m, o)
 	if o.sourceErr == nil {
-		f.Failures = s.problems.all()
+		f.Failures = s.lastingProblems()
 	}
 	f.Unchecked = s.unchecked(m, o, known)
 	return readiness.Assess(f)

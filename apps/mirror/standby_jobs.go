@@ -52,7 +52,7 @@ func (s *standby) refresh(ctx context.Context) {
 		w.cuts.state.mustReread.Store(true)
 		delay.Wake(w.wake)
 		_ = await(ctx, func() bool {
-			return len(s.problems.all()) == 0 && (!s.hasCuts || w.cuts.lastApplied().After(began))
+			return len(s.lastingProblems()) == 0 && (!s.hasCuts || w.cuts.lastApplied().After(began))
 		})
 	}
 	_, _ = s.replanStreams(true) // the watcher reports the error

@@ -316,7 +316,7 @@ func (w *watcher) status(img *image.Image, m *image.Mirror) protocol.MirrorStatu
 	if o.sourceErr != nil && m.State != message.MirrorFailedOver {
 		s.SourceError = o.sourceErr.Error()
 	} else {
-		s.Problems = w.problems.all()
+		s.Problems = w.lastingProblems()
 	}
 	for i := range s.Topics {
 		one := &s.Topics[i]
