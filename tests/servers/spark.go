@@ -15,6 +15,8 @@ func StartSpark(t *testing.T, catalog []string) *Spark {
 	t.Helper()
 	tools, dir := filepath.Dir(installed(t, "troupe-suites/spark/sources")), t.TempDir()
 	arguments := append(smallJava(dir), "-cp", tools+"/classes:"+tools+"/lib/*")
+	// On Java 25, Netty avoids the unsafe buffers that Iceberg's Arrow needs, unless they are allowed.
+	arguments = append(arguments, "--sun-misc-unsafe-memory-access=allow")
 	for name := range strings.FieldsSeq("java.lang java.lang.invoke java.nio java.util sun.nio.ch sun.util.calendar") {
 		arguments = append(arguments, "--add-opens=java.base/"+name+"=ALL-UNNAMED")
 	}
