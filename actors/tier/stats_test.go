@@ -8,14 +8,30 @@ import (
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
+// imageOf returns metadata in which a partition has the rig's tier.
+func (r *readerRig) imageOf(id message.PartitionID) *image.Image {
+	img, _, err := image.Empty().Apply(1, &message.TopicRecord{Name: "orders", ID: id.Topic},
+		&message.PartitionRecord{Partition: id}, &message.TierRecord{Partition: id, Tier: *r.tier})
+	r.check(err)
+	return img
+}
+
+// lose deletes an object, and returns a function that puts it back.
+func (r *readerRig) lose(name string) (restore func()) {
+	stored, err := r.store.Stat(name)
+	r.check(err)
+	object := make([]byte, stored.Size)
+	r.check(r.store.ReadAt(name, object, 0))
+	r.check(r.store.Delete(name))
+	return func() { r.check(r.store.Put(name, object)) }
+}
+
 func TestReaderPublishesDamageUntilItIsMended(t *testing.T) {
 	r := newReaderRig(t, "")
 	r.upload(0, 2, 10)
 	r.upload(2, 4, 10)
 	id := message.PartitionID{Topic: message.TopicID{1}}
-	img, _, err := image.Empty().Apply(1, &message.TopicRecord{Name: "orders", ID: id.Topic}, &message.PartitionRecord{Partition: id},
-		&message.TierRecord{Partition: id, Tier: *r.tier})
-	r.check(err)
+	img := r.imageOf(id)
 	r.Instance = stage.ActorFunc(func(c stage.Context) { r.reader.Receive(imageContext{c, img}) })
 	read := func(offset int64) {
 		r.Request(message.ConnectionAt(1, 1), &message.ReadRemote{Partition: id, Tier: r.tier, Offset: offset, Limit: 4,
@@ -27,19 +43,15 @@ func TestReaderPublishesDamageUntilItIsMended(t *testing.T) {
 			t.Fatalf("%s: %v", when, got)
 		}
 	}
-	stored, err := r.store.Stat(r.objects[0])
-	r.check(err)
-	object := make([]byte, stored.Size)
-	r.check(r.store.ReadAt(stored.Name, object, 0))
-	r.check(r.store.Delete(stored.Name))
+	restore := r.lose(r.objects[0])
 	read(0)
 	r.Advance(3 * damageRecheck)
 	expect("while the object is missing", 1)
-	r.check(r.store.Put(stored.Name, object))
+	restore()
 	r.Advance(damageRecheck)
 	expect("when it is back", 0)
 
-	r.check(r.store.Delete(stored.Name))
+	r.lose(r.objects[0])
 	read(1)
 	expect("when it is missing again", 1)
 	img = image.Empty()
@@ -58,15 +70,9 @@ func TestDamageThatAProbeHasFoundFailsNoReadAfterTheRepair(t *testing.T) {
 			r.upload(base, base+1, 10)
 		}
 		id := message.PartitionID{Topic: message.TopicID{1}}
-		img, _, err := image.Empty().Apply(1, &message.TopicRecord{Name: "orders", ID: id.Topic},
-			&message.PartitionRecord{Partition: id}, &message.TierRecord{Partition: id, Tier: *r.tier})
-		r.check(err)
+		img := r.imageOf(id)
 		r.Instance = stage.ActorFunc(func(c stage.Context) { r.reader.Receive(imageContext{c, img}) })
-		stored, err := r.store.Stat(r.objects[lost])
-		r.check(err)
-		object := make([]byte, stored.Size)
-		r.check(r.store.ReadAt(stored.Name, object, 0))
-		r.check(r.store.Delete(stored.Name))
+		restore := r.lose(r.objects[lost])
 
 		r.Request(message.UploaderAt(1), &probeOffset{id, int64(lost)})
 		before := r.requests()
@@ -74,7 +80,7 @@ func TestDamageThatAProbeHasFoundFailsNoReadAfterTheRepair(t *testing.T) {
 		if len(r.reader.stats.Damaged) != 1 || r.requests() != before {
 			t.Fatalf("two probes find %v, the second with %d requests", r.reader.stats.Damaged, r.requests()-before)
 		}
-		r.check(r.store.Put(stored.Name, object))
+		restore()
 		r.expect(int64(lost), message.OK)
 	}
 }
