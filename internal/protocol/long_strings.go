@@ -45,7 +45,7 @@ const (
 	indexDigits   = 8
 )
 
-// longStrings are those that have stand-ins.
+// longStrings are the strings that have stand-ins.
 type longStrings []string
 
 // shortened returns a copy with stand-ins. The original can share memory with other goroutines.

@@ -11,13 +11,15 @@ import (
 func describedConfigs(version int16, values ...string) *kmsg.DescribeConfigsResponse {
 	resource := kmsg.DescribeConfigsResponseResource{ResourceName: "orders"}
 	for _, value := range values {
-		resource.Configs = append(resource.Configs, kmsg.DescribeConfigsResponseResourceConfig{Name: "n", Value: &value})
+		config := kmsg.DescribeConfigsResponseResourceConfig{Name: "n", Value: &value}
+		resource.Configs = append(resource.Configs, config)
 	}
 	return &kmsg.DescribeConfigsResponse{Version: version, Resources: []kmsg.DescribeConfigsResponseResource{resource}}
 }
 
 func TestFlexibleVersionsKeepLongStrings(t *testing.T) {
-	values := []string{"", strings.Repeat("a", StringBytesMax+1), strings.Repeat("b", StringBytesMax), strings.Repeat("c", 1<<20)}
+	values := []string{"", strings.Repeat("a", StringBytesMax+1), strings.Repeat("b", StringBytesMax),
+		strings.Repeat("c", 1<<20)}
 	sent, read := describedConfigs(4, values...), &kmsg.DescribeConfigsResponse{Version: 4}
 	encoded := Append([]byte("head"), sent)
 	if !strings.HasPrefix(string(encoded), "head") || read.ReadFrom(encoded[4:]) != nil {

@@ -76,7 +76,8 @@ func cutPublication(input []byte) (p publication, rest []byte, ok bool) {
 			return p, nil, false
 		}
 	}
-	return p, rest[size+len(lineEnd):], !isReserved(p.subject) && !isReserved(p.reply) && !hasPrefix(p.reply, jetStreamPrefix)
+	ok = !isReserved(p.subject) && !isReserved(p.reply) && !hasPrefix(p.reply, jetStreamPrefix)
+	return p, rest[size+len(lineEnd):], ok
 }
 
 const (

@@ -157,7 +157,8 @@ func TestRunsEndWhereTheServerIsNeeded(t *testing.T) {
 	trace := "NATS/1.0\r\nNats-Trace-Dest: a\r\n\r\n"
 	for _, text := range []string{
 		"", "PING\r\n", "SUB a 1\r\n", "PUB a 2\r\nx", "PUB a 1\r\nx\r", "PUB a 1\r\nxyz", "PUB a\r\n", "PUB a 1\r", "HPUB a 2 1\r\nx\r\n",
-		"PUB a $JS.FC.b 0\r\n\r\n", "PUB a $JS.ACK.b 0\r\n\r\n", "PUB a _R_.b 0\r\n\r\n", "PUB a _GR_.b 0\r\n\r\n", "PUB $GR.a 0\r\n\r\n", "PUB $NRG.a 0\r\n\r\n",
+		"PUB a $JS.FC.b 0\r\n\r\n", "PUB a $JS.ACK.b 0\r\n\r\n", "PUB a _R_.b 0\r\n\r\n",
+		"PUB a _GR_.b 0\r\n\r\n", "PUB $GR.a 0\r\n\r\n", "PUB $NRG.a 0\r\n\r\n",
 		"PUB " + strings.Repeat("a", controlLineMax) + " 0\r\n\r\n", fmt.Sprintf("HPUB a %d %[1]d\r\n%s\r\n", len(trace), trace),
 	} {
 		if p, _, ok := cutPublication([]byte(text)); ok {

@@ -137,7 +137,8 @@ func (p profile) encode() []byte {
 	if p.endpoint == nil {
 		v = kbin.AppendInt8(v, -1)
 	} else {
-		v = endStruct(kbin.AppendUint16(protocol.AppendCompactString(kbin.AppendInt8(v, 1), p.endpoint.Host), p.endpoint.Port))
+		v = protocol.AppendCompactString(kbin.AppendInt8(v, 1), p.endpoint.Host)
+		v = endStruct(kbin.AppendUint16(v, p.endpoint.Port))
 	}
 	return endStruct(membership.AppendArray(v, p.tags, func(to []byte, t kmsg.StreamsGroupHeartbeatRequestClientTag) []byte {
 		return appendPair(to, t.Key, t.Value)
@@ -176,7 +177,8 @@ func encodeTopology(t *kmsg.StreamsGroupHeartbeatRequestTopology) []byte {
 }
 
 func appendTopicInfo(to []byte, t kmsg.TopicInfo) []byte {
-	to = kbin.AppendInt16(kbin.AppendInt32(protocol.AppendCompactString(to, t.Topic), t.NumPartitions), t.ReplicationFactor)
+	to = protocol.AppendCompactString(to, t.Topic)
+	to = kbin.AppendInt16(kbin.AppendInt32(to, t.NumPartitions), t.ReplicationFactor)
 	return endStruct(membership.AppendArray(to, t.Configs, func(to []byte, c kmsg.TopicInfoConfig) []byte { return appendPair(to, c.Key, c.Value) }))
 }
 

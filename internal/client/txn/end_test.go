@@ -48,8 +48,8 @@ func TestNoTransactionHasTheEpochOfAnUnansweredCommit(t *testing.T) {
 				return endHolder{conn, &hasHeld}, nil
 			}
 			p := txn.NewProducer(txn.Config{ID: name, NewClient: func(own ...kgo.Opt) (*kgo.Client, error) {
-				return kgo.NewClient(append(own, kgo.SeedBrokers(cluster.Addrs()...), kgo.Dialer(dial), kgo.MaxVersions(c.versions),
-					txn.OneAttempt(func(int16) time.Duration { return time.Minute }))...)
+				return kgo.NewClient(append(own, kgo.SeedBrokers(cluster.Addrs()...), kgo.Dialer(dial),
+					kgo.MaxVersions(c.versions), txn.OneAttempt(func(int16) time.Duration { return time.Minute }))...)
 			}})
 			if err := p.Connect(t.Context()); err != nil {
 				t.Fatal(err)

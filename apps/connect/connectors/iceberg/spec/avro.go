@@ -110,7 +110,8 @@ func writeAvro(schema, metadata object, records []any) ([]byte, error) {
 		return nil, err
 	}
 	var out bytes.Buffer
-	w, err := ocf.NewWriter(&out, compiled, ocf.WithMetadata(headerValues(metadata)), ocf.WithCodec(ocf.DeflateCodec(flate.BestSpeed)))
+	w, err := ocf.NewWriter(&out, compiled, ocf.WithMetadata(headerValues(metadata)),
+		ocf.WithCodec(ocf.DeflateCodec(flate.BestSpeed)))
 	if err != nil {
 		return nil, err
 	}
