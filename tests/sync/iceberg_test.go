@@ -40,7 +40,7 @@ var mysqlLakeValues = []lakeValue{
 	{"set('a','b')", "'b,a'", "VARCHAR a,b"},
 	{"geometry", "ST_GeomFromText('GEOMETRYCOLLECTION EMPTY')",
 		`STRUCT(wkb BLOB, srid INTEGER, "extensions" MAP(VARCHAR, VARCHAR)) ` +
-			`{'wkb': \x01\x07\x00\x00\x00\x00\x00\x00\x00, 'srid': NULL, 'extensions': NULL}`},
+			`{'wkb': '\\x01\\x07\\x00\\x00\\x00\\x00\\x00\\x00\\x00', 'srid': NULL, 'extensions': NULL}`},
 }
 
 func TestSyncToIcebergKeepsValues(t *testing.T) {
