@@ -56,8 +56,12 @@ func TestStreamsUnderChaos(t *testing.T) {
 		crashes.Wait()
 		c.Heal()
 		w.check(t, c.Client, f.StopAll)
+		time.Sleep(heartbeatDelay) // a killed copy's request may still be held back
 	})
 }
+
+// heartbeatDelay is the longest delay of a request.
+const heartbeatDelay = 10 * time.Second
 
 // delayRequests holds some requests back until ctx ends. A late heartbeat leaves a copy at work
 // that has lost its tasks. A late commit is still open when its task moves.
@@ -69,7 +73,7 @@ func delayRequests(ctx context.Context, random *rand.Rand) func([]byte) time.Dur
 		switch key := keyOf(request); {
 		case ctx.Err() != nil:
 		case key == kmsg.Heartbeat && random.IntN(100) == 0:
-			return 10 * time.Second
+			return heartbeatDelay
 		case key == kmsg.EndTxn && random.IntN(6) == 0, key == kmsg.TxnOffsetCommit && random.IntN(20) == 0:
 			return time.Duration(random.Int64N(int64(2 * time.Second)))
 		}
