@@ -158,11 +158,6 @@ func randomName(c stage.Context, letterCount int) string {
 // pauses a consumer nor ends a pause, and gives a durable one no such time.
 func (cs *consumers) update(c stage.Context, before *consumer.Consumer, ask *server.CreateConsumerRequest, byDefault bool) (bool, *server.ApiError) {
 	k := &ask.Config
-	// A NATS server compares an existing consumer with the request before it sets the default time.
-	// So they differ, and a second request to create the consumer is refused.
-	if byDefault && k.Durable == "" && ask.Action == server.ActionCreate {
-		return false, server.NewJSConsumerAlreadyExistsError()
-	}
 	k.PauseUntil = before.Config.PauseUntil
 	if byDefault && before.Config.Durable != "" {
 		k.InactiveThreshold = 0

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -62,9 +63,8 @@ func TestUnusedConsumersEndSoon(t *testing.T) {
 	}
 }
 
-// A consumer without a time of its own for that is created once. A second request to create it is
-// refused.
-func TestConsumersAreCreatedOnce(t *testing.T) {
+// A client may repeat its request to create a consumer, also if that has the default time.
+func TestConsumersCanBeCreatedAgain(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -117,4 +117,16 @@ func TestLateAckRemovesFromQueue(t *testing.T) {
 		_, after := stream.GetMsg(ctx, 1)
 		return fmt.Sprint(again, before == nil, acked, after == nil)
 	})
+}
+
+// nats-server 2.15.4 gives the consumer five seconds here, after which its position is lost.
+func TestUpdateWithoutDurableNameSetsNoInactiveThreshold(t *testing.T) {
+	t.Parallel()
+	c := connect(t, startTroupe(t))
+	c.configure(t, "STREAM.CREATE.A", `{"name":"A","subjects":["a.>"]}`)
+	c.configure(t, "CONSUMER.CREATE.A.k", `{"stream_name":"A","config":{"durable_name":"k"}}`)
+	got := c.configure(t, "CONSUMER.CREATE.A.k", `{"stream_name":"A","config":{"name":"k"}}`)
+	if !strings.HasPrefix(got, "map") || strings.Contains(got, "inactive_threshold") {
+		t.Error(got)
+	}
 }

@@ -243,7 +243,7 @@ func TestConfigurationsConflict(t *testing.T) {
 		{"CONSUMER.CREATE.Q.l", fmt.Sprintf(worker, "l", "q.*"), false},
 		{"CONSUMER.CREATE.Q.l", fmt.Sprintf(worker, "l", "q.m"), true},
 		{"CONSUMER.CREATE.A.k", `{"stream_name":"A","config":{"durable_name":"k"}}`, true},
-		{"CONSUMER.CREATE.A.k", `{"stream_name":"A","config":{"name":"k"}}`, true},
+		{"CONSUMER.CREATE.A.k", `{"stream_name":"A","config":{"name":"k","inactive_threshold":9000000000}}`, true},
 	} {
 		compare(t, step.request, servers, func(c *client) string {
 			result := c.configure(t, step.subject, step.request)
