@@ -13,16 +13,16 @@ import (
 
 // problems are the last errors of a conductor's parts.
 //
-// A failover ends all of them. Most parts stop with it and never report a success, so the outage
-// that has caused the failover would otherwise stay in the status.
+// A failover or a promotion ends all of them. Most parts stop with it and never report a success,
+// so the outage that has caused a failover would otherwise stay in the status.
 type problems struct {
 	mu sync.Mutex
 	// since has when each part began to fail.
 	since map[string]time.Time
 	// lasting are the errors that have not passed within problemPatience.
 	lasting map[string]string
-	// isFailedOver is set if the errors are from after the failover.
-	isFailedOver bool
+	// hasEnded is set if the errors are from after the failover or the promotion.
+	hasEnded bool
 }
 
 // problemPatience is how long a part may fail before that is reported. Elections take less.
@@ -33,11 +33,11 @@ func (l *link) lockProblems() *problems {
 	p := &l.problems
 	p.mu.Lock()
 	_, m := l.mirror()
-	isFailedOver := m != nil && m.State == message.MirrorFailedOver
-	if p.since == nil || isFailedOver != p.isFailedOver {
+	hasEnded := m != nil && m.State >= message.MirrorFailedOver
+	if p.since == nil || hasEnded != p.hasEnded {
 		p.since = map[string]time.Time{}
 		p.lasting = map[string]string{}
-		p.isFailedOver = isFailedOver
+		p.hasEnded = hasEnded
 	}
 	return p
 }
