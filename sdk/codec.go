@@ -1,8 +1,11 @@
 package sdk
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"math"
 
@@ -21,7 +24,21 @@ type Codec[V any] struct {
 }
 
 // JSON encodes values with encoding/json.
-func JSON[V any]() Codec[V] { return marshalling[V](json.Marshal, json.Unmarshal) }
+func JSON[V any]() Codec[V] { return marshalling[V](marshalJSON, json.Unmarshal) }
+
+// marshalJSON writes \ufffd for a byte that is not UTF-8, where json.Marshal writes the character
+// itself. A key's bytes must not change between releases: otherwise a key that was cut within a
+// character would move to another partition, and lose its row in a stream's store.
+func marshalJSON(value any) ([]byte, error) {
+	encoded, err := json.Marshal(value)
+	if err != nil || !bytes.Contains(encoded, []byte("\ufffd")) {
+		return encoded, err
+	}
+	if _, err := jsonv2.Marshal(value, json.DefaultOptionsV1(), jsontext.AllowInvalidUTF8(false)); err == nil {
+		return encoded, nil
+	}
+	return bytes.ReplaceAll(encoded, []byte("\ufffd"), []byte(`\ufffd`)), nil
+}
 
 // MessagePack encodes values as MessagePack.
 func MessagePack[V any]() Codec[V] { return marshalling[V](msgpack.Marshal, msgpack.Unmarshal) }

@@ -34,3 +34,24 @@ func TestNumbersOfJava(t *testing.T) {
 		t.Errorf("NaN is encoded as %x", encoded)
 	}
 }
+
+// Go 1.26, with which 0.6.0 was built, wrote the expected bytes.
+func TestJSONKeysKeepTheirBytes(t *testing.T) {
+	type city struct{ Name string }
+	cases := []struct {
+		key  any
+		want string
+	}{
+		{"Köln"[:2], `"K\ufffd"`},
+		{"\xe2\x82x", `"\ufffd\ufffdx"`},
+		{city{"K\xf6ln"}, `{"Name":"K\ufffdln"}`},
+		{map[string]int{"\xff": 1, "b": 2}, `{"b":2,"\ufffd":1}`},
+		{"K\ufffdln", "\"K\ufffdln\""},
+		{"Köln <", `"Köln \u003c"`},
+	}
+	for _, c := range cases {
+		if got, err := sdk.JSON[any]().Encode(c.key); err != nil || string(got) != c.want {
+			t.Errorf("%+q is encoded as %+q, %v; want %+q", c.key, got, err, c.want)
+		}
+	}
+}
