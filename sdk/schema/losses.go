@@ -1,7 +1,6 @@
 package schema
 
 import (
-	"bytes"
 	"encoding"
 	"encoding/json"
 	"errors"
@@ -10,6 +9,8 @@ import (
 	"runtime"
 	"slices"
 	"unicode/utf8"
+
+	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 var errOpaque = errors.New("has only unexported fields, so its content would be lost: export them, or give it MarshalText and UnmarshalText")
@@ -64,8 +65,7 @@ func checkMarshaler(t reflect.Type, m reflect.Method, own []field) error {
 // checkJSONText refuses a value with text that is not UTF-8, which encoding/json has replaced in
 // the payload.
 func checkJSONText(value any, payload []byte) error {
-	replaced := bytes.Contains(payload, []byte(`\ufffd`)) || bytes.Contains(payload, []byte("\ufffd"))
-	if !utf8.Valid(payload) || replaced && hasInvalidText(reflect.ValueOf(value)) {
+	if !utf8.Valid(payload) || (text.JSONHasReplacement(payload) && hasInvalidText(reflect.ValueOf(value))) {
 		return errors.New("a string is not valid UTF-8: convert it, or use a []byte")
 	}
 	return nil

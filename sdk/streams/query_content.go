@@ -1,15 +1,14 @@
 package streams
 
 import (
-	"bytes"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"reflect"
 	"strconv"
 	"time"
-	"unicode/utf8"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/graph"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/query"
@@ -108,12 +107,12 @@ func (c content[K, V]) show(encoded query.Row) (any, error) {
 // losesTextInJSON reports whether JSON replaces bytes of a key that are not UTF-8. A key can also
 // contain the replacement character itself, and then it is read back unchanged.
 func losesTextInJSON[K any](key K) bool {
-	text, _ := json.Marshal(key) // an error fails the response later
-	if !bytes.ContainsRune(text, utf8.RuneError) && !bytes.Contains(text, []byte(`\ufffd`)) {
+	encoded, _ := json.Marshal(key) // an error fails the response later
+	if !text.JSONHasReplacement(encoded) {
 		return false
 	}
 	var read K
-	return json.Unmarshal(text, &read) != nil || !reflect.DeepEqual(read, key)
+	return json.Unmarshal(encoded, &read) != nil || !reflect.DeepEqual(read, key)
 }
 
 func (c content[K, V]) decode(encoded query.Row) (row Row[K, V], err error) {

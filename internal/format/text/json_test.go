@@ -15,3 +15,13 @@ func TestJSONFault(t *testing.T) {
 		}
 	}
 }
+
+func TestJSONHasReplacement(t *testing.T) {
+	marshaled, _ := json.Marshal("a\xffb")
+	cases := map[string]bool{string(marshaled): true, `"\ufffd"`: true, "\"\ufffd\"": true, `"é\u003c"`: false}
+	for encoded, want := range cases {
+		if got := JSONHasReplacement([]byte(encoded)); got != want {
+			t.Errorf("%q: got %t", encoded, got)
+		}
+	}
+}
