@@ -51,8 +51,10 @@ func (it *item) memory() logview.Slice {
 	return logview.Slice{File: file}
 }
 
-// needsOwnDownload reports whether only a new download of the item alone shows if it can be read.
-func (it *item) needsOwnDownload() bool { return (it.ofRun && it.err != nil) || it.isUnconfirmed }
+// needsOwnDownload reports whether only a new download of the item alone shows if w can read it.
+func (it *item) needsOwnDownload(w waiter) bool {
+	return (it.ofRun && it.err != nil) || (it.isUnconfirmed && w.isOfClient())
+}
 
 // cache has the items that were used last, and holds their memory.
 type cache struct {

@@ -129,11 +129,7 @@ func (d *Download) result(i int) *item {
 func (m *Machine) need(now time.Time, r *request, wanted *Download, next func(time.Time, any)) {
 	w := waiter{r, wanted, next}
 	it := m.cache.get(wanted.keys[0], now)
-	if it != nil && it.isUnconfirmed && !it.ofRun && !w.isOfClient() {
-		m.fail(r, it.err)
-		return
-	}
-	if it != nil && !it.needsOwnDownload() {
+	if it != nil && !it.needsOwnDownload(w) {
 		m.resume(now, w, it)
 		return
 	}
@@ -163,7 +159,7 @@ func (m *Machine) resume(now time.Time, w waiter, it *item) {
 	switch {
 	case it.err == nil:
 		w.next(now, it.value)
-	case it.needsOwnDownload() && !w.isAhead:
+	case it.needsOwnDownload(w) && !w.isAhead:
 		m.need(now, w.request, w.wanted, w.next)
 	default:
 		m.fail(w.request, it.err)
