@@ -104,7 +104,7 @@ var brokerGroups = []Setting{
 	{Name: "offsets.retention.check.interval.ms", Type: Long, Default: "600000", Min: 1, MinSet: true,
 		Doc: "Interval at which expired offsets are removed."},
 	{Name: "offset.metadata.max.bytes", Type: Int, Default: "4096",
-		Doc: "Maximum size of the metadata text that a client commits with an offset."},
+		Doc: "Maximum size of the metadata text that a client commits with an offset. Values above 32767 count as 32767."},
 	{Name: "offsets.commit.timeout.ms", Type: Int, Default: "5000", Min: 1, MinSet: true,
 		Doc: "Maximum time that an offset commit waits for its replicas."},
 	{Name: "offsets.topic.num.partitions", Type: Int, Default: "50", Min: 1, MinSet: true,
