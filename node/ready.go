@@ -24,13 +24,8 @@ func (n *Node) readiness() http.Readiness {
 	if hang := n.describeHang(); hang != "" {
 		return http.Readiness{Unready: hang}
 	}
-	if img.Leader == message.NoNode {
-		if missing := n.missingMajority(); missing != "" {
-			return http.Readiness{Unready: noController + ": " + missing}
-		}
-	}
-	if img.Outdated(n.stage.Now()) {
-		return http.Readiness{Unready: noController}
+	if reason := n.describeMissingController(img); reason != "" {
+		return http.Readiness{Unready: reason}
 	}
 	me := img.Broker(n.config.ID)
 	if me == nil || me.Fenced {
@@ -79,6 +74,26 @@ func (n *Node) countHealing(img *image.Image) (count int) {
 }
 
 const noController = "no controller is reached: writes are refused until a majority of the metadata quorum is there"
+
+// describeMissingController returns the reason for /readyz; empty while a controller is there.
+//
+// After a majority was missing, only a controller's answer makes the node ready again: it renews
+// the lease. Otherwise voters that return with empty disks would make the survivor ready for the
+// rest of its lease, and the Kubernetes operator would refuse the recovery as needless.
+func (n *Node) describeMissingController(img *image.Image) string {
+	if img.Leader == message.NoNode {
+		if missing := n.missingMajority(); missing != "" {
+			n.voidLease.Store(new(img.LeaseEnd))
+			return noController + ": " + missing
+		}
+	}
+	void := n.voidLease.Load()
+	isVoid := void != nil && !void.IsZero() && void.Equal(img.LeaseEnd)
+	if isVoid || img.Outdated(n.stage.Now()) {
+		return noController
+	}
+	return ""
+}
 
 // startReadiness answers /readyz during the start.
 func (n *Node) startReadiness() http.Readiness {

@@ -98,7 +98,9 @@ type Node struct {
 	// gatherers are the sources of /metrics.
 	gatherers http.Gatherers
 	// caughtUp is set once every replica of this node has been in sync since the start.
-	caughtUp  atomic.Bool
+	caughtUp atomic.Bool
+	// voidLease is the end of the lease that the node had when a majority was last missing.
+	voidLease atomic.Pointer[time.Time]
 	listeners []*kafka.Listener
 	// nats is the listener for NATS clients; nil if it is switched off.
 	nats    *nats.Listener

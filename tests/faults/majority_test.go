@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -122,4 +123,45 @@ func TestANodeWithANewNumberNamesItsPredecessor(t *testing.T) {
 	b.Args = []string{"--cluster", b.Mesh, "--join", c.Node(1).Mesh, "--set", "cluster.secret=" + broker.Secret}
 	b.Start()
 	awaitText(t, "troupe node drain 3 .* --node-id 3", b.Log)
+}
+
+// The survivor's lease still runs when the others return. With empty disks they give it no quorum.
+func TestOnlyVotersWithTheirDataMakeTheSurvivorReady(t *testing.T) {
+	long.Skip(t)
+	c := threeNodes(t)
+	survivor := c.Node(2)
+	awaitText(t, `"1":.*"2":.*"3":`, func() string {
+		stored, _ := os.ReadFile(survivor.Data + "/peers")
+		return string(stored)
+	})
+	const missing = "voters are missing"
+	readiness := readinessAt(survivor.HTTP)
+	others := map[string]*broker.Broker{"1": c.Node(1), "3": c.Node(3)}
+	restartOthers := func(isEmpty bool) {
+		for _, b := range others {
+			b.Kill()
+		}
+		awaitText(t, missing, readiness)
+		for id, b := range others {
+			if isEmpty {
+				b.Data = t.TempDir()
+			}
+			b.Args = []string{"--node-id", id, "--cluster", b.Mesh, "--join", survivor.Mesh,
+				"--set", "cluster.secret=" + broker.Secret}
+			b.Begin()
+		}
+	}
+
+	restartOthers(false)
+	awaitText(t, "^ready", readiness)
+
+	restartOthers(true)
+	var answer string
+	wait.Until(t, time.Minute, "the voters to be reached", func() bool {
+		answer = readiness()
+		return !strings.Contains(answer, missing)
+	})
+	if !strings.Contains(answer, "no controller is reached") {
+		t.Errorf("/readyz answers %q", answer)
+	}
 }
