@@ -12,8 +12,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
 // catalogProxy has the faults and logins that the catalog itself lacks.
@@ -192,9 +190,7 @@ func (i *Iceberg) withKeys(body []byte) ([]byte, error) {
 	if err := json.Unmarshal(body, &table); err != nil {
 		return nil, err
 	}
-	keys, err := credentials.New(&credentials.STSAssumeRole{STSEndpoint: i.s3.Endpoint,
-		Options: credentials.STSAssumeRoleOptions{AccessKey: i.s3.AccessKey, SecretKey: i.s3.SecretKey,
-			Location: "us-east-1"}}).GetWithContext(nil)
+	keys, err := i.s3.assumeRole()
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
@@ -55,7 +56,18 @@ func startMinIO(t *testing.T, variables ...string) *S3 {
 	s.variables = variables
 	s.arguments = []string{"server", "--quiet", "--address", s.Client.EndpointURL().Host, filepath.Join(s.dir, "data")}
 	s.Start()
+	// MinIO serves buckets before its STS knows any user.
+	wait.NoError(t, time.Minute, func() error {
+		_, err := s.assumeRole()
+		return err
+	})
 	return s
+}
+
+// assumeRole returns temporary keys from MinIO's STS.
+func (s *S3) assumeRole() (credentials.Value, error) {
+	options := credentials.STSAssumeRoleOptions{AccessKey: s.AccessKey, SecretKey: s.SecretKey, Location: "us-east-1"}
+	return credentials.New(&credentials.STSAssumeRole{STSEndpoint: s.Endpoint, Options: options}).GetWithContext(nil)
 }
 
 func newS3(t *testing.T, program, accessKey, secretKey string) *S3 {
