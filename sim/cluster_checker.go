@@ -51,11 +51,15 @@ func (t *trial) observeEnvelope(l stage.Envelope) {
 		t.checker.observeRaft(l.From.Node, w)
 	case *message.ReplicaFetch:
 		t.checker.checkReplicaFetch(l, w)
+		// A report has no response, so the leader hands over to its longer log without a question.
+		if l.Request == 0 && w.LogEnd > t.checker.logEndOf(l.To.Node, l.To.Partition) {
+			t.checker.metadata.mayContinue[follower{l.From, w.LeaderEpoch}] = true
+		}
 	case *message.ReplicaFetched:
 		t.checker.cluster.NoteHighWatermark(l.From.Node, l.From.Partition, w.HighWatermark)
 		t.checker.noteStartOver(l, w)
 		if w.Code == message.OffsetNotAvailable {
-			t.checker.metadata.questioned[follower{l.To, w.LeaderEpoch}] = true
+			t.checker.metadata.mayContinue[follower{l.To, w.LeaderEpoch}] = true
 		}
 	case *message.RepairFetched:
 		t.checker.checkRelease(l, w)

@@ -21,8 +21,9 @@ type metadataChecker struct {
 	image   *image.Image
 	// endsAtGrowth has the end of each leader's log when replicas were last added.
 	endsAtGrowth map[message.PartitionID]int64
-	// questioned are the followers that a leader has asked whether their logs continue its own.
-	questioned map[follower]bool
+	// mayContinue are the followers whose logs may continue their leader's: the leader has asked
+	// them, or they have reported a longer log.
+	mayContinue map[follower]bool
 }
 
 // follower is a replica in one leader epoch.
@@ -40,7 +41,7 @@ type sentEntry struct {
 
 func newMetadataChecker(t *trial, c *check.Cluster) *metadataChecker {
 	return &metadataChecker{trial: t, cluster: c, entries: map[int64]sentEntry{}, image: image.Empty(),
-		endsAtGrowth: map[message.PartitionID]int64{}, questioned: map[follower]bool{}}
+		endsAtGrowth: map[message.PartitionID]int64{}, mayContinue: map[follower]bool{}}
 }
 
 // noteEntries takes the entries of a message from a leader.
@@ -147,7 +148,7 @@ func (a *metadataChecker) checkPartition(before, img *image.Image, t *image.Topi
 		// The leader has reported the new replica in sync, which ends the move.
 		moved := !p.Reassigning() && slices.Contains(was.Adding, n)
 		// The leader has handed over to a longer log. No loss is allowed for that.
-		succeeds := a.questioned[follower{message.PartitionAt(n, t.PartitionID(int32(index))), was.LeaderEpoch}]
+		succeeds := a.mayContinue[follower{message.PartitionAt(n, t.PartitionID(int32(index))), was.LeaderEpoch}]
 		return (was.InSync(n) || slices.Contains(was.ELR, n) || moved || succeeds) && !diskChanged(before.Broker(n), img.Broker(n))
 	}):
 		a.trial.Note("%s/%d: an unclean election makes node %d the leader", t.Name, index, p.Leader)
