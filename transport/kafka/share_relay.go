@@ -30,10 +30,14 @@ func (f *shareRequest) finish(c stage.Context) {
 		if !one.hasMoved() {
 			continue
 		}
+		batches, isComplete := exceptAcquired(one.batches, one.givenBack)
+		if len(batches) == 0 {
+			continue
+		}
 		ask := &message.RelayAcknowledgements{ShareMember: message.ShareMember{Group: key.Group, Member: key.Member},
-			Partition: one.partition.id, Batches: one.batches, Closes: f.closes}
+			Partition: one.partition.id, Batches: batches, Closes: f.closes}
 		calls.add(c, ask, func(_ stage.Context, _ any, p message.Problem) {
-			if p.Code == message.OK {
+			if p.Code == message.OK && isComplete {
 				one.ackProblem = p
 			}
 		})
@@ -43,6 +47,51 @@ func (f *shareRequest) finish(c stage.Context) {
 
 func (one *shareResult) hasMoved() bool {
 	return one.ackProblem.Code == message.NotLeaderOrFollower && len(one.batches) > 0
+}
+
+func (one *shareResult) noteGivenBack() {
+	if one.ackTicket != (message.ShareTicket{}) {
+		one.givenBack = one.records.Ranges
+	}
+}
+
+// exceptAcquired returns valid batches without the offsets of ascending ranges, and reports whether
+// they had none of these.
+//
+// A request can release a record and acquire it again. If both were saved, the next leader would
+// apply the relayed release to the new lock, and count a failure of an unseen delivery.
+func exceptAcquired(batches []message.AckBatch, ranges []message.AcquiredRange) (_ []message.AckBatch, isAll bool) {
+	var rest []message.AckBatch
+	isAll = true
+	for _, b := range batches {
+		next := b.First
+		for _, r := range ranges {
+			if r.Last < b.First || r.First > b.Last {
+				continue
+			}
+			isAll = false
+			if next < r.First {
+				rest = append(rest, partOfBatch(b, next, r.First-1))
+			}
+			next = r.Last + 1
+		}
+		switch {
+		case next == b.First:
+			rest = append(rest, b)
+		case next <= b.Last:
+			rest = append(rest, partOfBatch(b, next, b.Last))
+		}
+	}
+	return rest, isAll
+}
+
+func partOfBatch(b message.AckBatch, first, last int64) message.AckBatch {
+	if len(b.Types) > 1 {
+		b.Types = b.Types[first-b.First : last-b.First+1]
+	}
+	b.First = first
+	b.Last = last
+	return b
 }
 
 // mayRelay reports whether the node is sure of the client's rights and of the leaders.

@@ -63,6 +63,9 @@ type shareResult struct {
 	ackTicket message.ShareTicket
 	// records is nil if there are none.
 	records *message.RecordsAcquired
+	// givenBack are the records that were acquired after the acknowledgements were applied, and
+	// whose save has failed. The next leader may have their locks all the same.
+	givenBack []message.AcquiredRange
 }
 
 func invalidShareRequest(text string) message.Problem {
@@ -244,6 +247,7 @@ func (f *shareRequest) awaitSaves(c stage.Context) {
 		if one.records != nil {
 			await(one.records.Ticket, func(c stage.Context, _ message.Problem) {
 				c.Send(at, &message.ReturnRecords{Session: f.session.key, Ranges: one.records.Ranges})
+				one.noteGivenBack()
 				one.records = nil
 			})
 		}
