@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -25,12 +26,7 @@ func (n *Node) watchStalls() {
 	var last vfs.Stall
 	vfs.OnStall(n.files, func(s vfs.Stall) {
 		n.stage.Relieve(s.Any > 0)
-		if s.Any > 0 {
-			n.stage.Send(message.BrokerAt(n.config.ID), &message.DiskStalled{})
-		}
-		if max(s.Write, last.Write) >= writesBlockAfter {
-			n.stage.Send(message.ControllerAt(n.config.ID), &message.WritesBlock{Yes: s.Write >= writesBlockAfter})
-		}
+		ReportStall(n.stage, n.config.ID, last, s)
 		switch {
 		case s.Any >= hangAfter && last.Any < hangAfter:
 			n.log.Error("disk hangs: a sync or write has not returned", "path", n.config.Data, "waited", s.Any)
@@ -39,6 +35,17 @@ func (n *Node) watchStalls() {
 		}
 		last = s
 	})
+}
+
+// ReportStall has the broker actor probe a disk that stalls, and keeps the controller from writing
+// while writes block. last is the stall of the previous report.
+func ReportStall(s stage.Stage, id message.NodeID, last, now vfs.Stall) {
+	if now.Any > 0 {
+		s.Send(message.BrokerAt(id), &message.DiskStalled{})
+	}
+	if max(now.Write, last.Write) >= writesBlockAfter {
+		s.Send(message.ControllerAt(id), &message.WritesBlock{Yes: now.Write >= writesBlockAfter})
+	}
 }
 
 // diskStall returns for how long the oldest unfinished call on the data directory has run.

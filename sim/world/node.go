@@ -72,6 +72,8 @@ type Node struct {
 	lastDrive   byte              // the highest number of a disk so far
 	// founded: the node has formed the cluster, or may not do so any more.
 	founded bool
+	// writeBlocksIn is the incarnation whose blocked write is being watched; nil if there is none.
+	writeBlocksIn *stage.Simulated
 }
 
 // filesOpenMax is the default of files.open.max. It is small, so that files are closed and opened
