@@ -38,6 +38,12 @@ func (p *Partition) deleteReplica(c stage.Context, m *message.DeleteReplica) {
 
 // deleteOnceSynced deletes the files when the disk has answered the last commit.
 func (p *Partition) deleteOnceSynced(c stage.Context) {
+	if p.commits.failure != nil {
+		if !p.compaction.stepRunning {
+			p.deleteFilesLater(c, p.commits.failure)
+		}
+		return
+	}
 	if (p.log != nil || p.journalCleared) && p.commits.pending() || p.compaction.stepRunning {
 		return
 	}
@@ -67,10 +73,11 @@ func (p *Partition) deleteFiles(c stage.Context) {
 	})
 }
 
-// deleteFilesLater keeps the files until the disk has room to record their deletion. It starts a
-// new incarnation, because the disk ignores the present one after the failure.
+// deleteFilesLater keeps the files until the disk can record their deletion. It starts a new
+// incarnation, because the disk ignores the present one after the failure.
 func (p *Partition) deleteFilesLater(c stage.Context, err error) {
 	c.Log().Warn("files of a reassigned replica kept until the disk has room", "err", err)
+	c.Publish(nil)
 	p.closeDeleted(c)
 	p.journalCleared = false
 	p.phase = shortage

@@ -17,6 +17,9 @@ type commits struct {
 	incarnation uint64
 	// The disk has answered so many of the Commits that this incarnation has sent.
 	sent, answered uint64
+	// failure is the error of a sync that has failed while the replica is being deleted. The disk
+	// ignores this incarnation's further Commits.
+	failure error
 	// flushedTo is the end of the last Commit. The log above it is only in the page cache.
 	flushedTo int64
 	// bytesSinceFlush are the bytes in the page cache for which no Commit was sent.
@@ -32,6 +35,7 @@ func (k *commits) newIncarnation(c stage.Context, shared *carried) {
 	k.incarnation = uint64(c.Now().UnixNano())<<8 + shared.instances
 	k.sent = 0
 	k.answered = 0
+	k.failure = nil
 }
 
 // pending reports whether a Commit has no answer yet.
@@ -136,6 +140,9 @@ func (p *Partition) syncFailed(c stage.Context, m *message.SyncFailed) {
 		c.Log().Error("files of a reassigned replica kept: the journal could not be cleared", "err", m.Err)
 		p.closeDeleted(c)
 		c.Stop(c.Self())
+	case p.log != nil && p.reassigned:
+		p.commits.failure = m.Err
+		p.deleteOnceSynced(c)
 	case p.log != nil:
 		p.refuseAppended(c, message.UnknownTopicOrPartition)
 		p.deleteFiles(c)

@@ -564,3 +564,43 @@ func TestAProducerSnapshotIsDueEverySoManyBytes(t *testing.T) {
 		t.Errorf("%d bytes were read to know the producers, want one batch", p.producers.bytesSinceSnapshot)
 	}
 }
+
+// expectDeletedAfterRetry checks that a moved replica clears the journal in a new incarnation after
+// its pause, and then deletes its files.
+func expectDeletedAfterRetry(t *testing.T, h *harness, failed uint64) {
+	t.Helper()
+	if commits := h.commits(); len(commits) > 0 || h.stopped {
+		t.Fatalf("before a recovery: stopped %v, and the disk was sent %+v", h.stopped, commits)
+	}
+	h.silentDisk = false
+	h.sleep(diskFullRetryDelay)
+	if again := h.commits(); len(again) != 1 || !again[0].Truncate || again[0].Incarnation == failed {
+		t.Fatalf("the disk was sent %+v after the failure of incarnation %d", again, failed)
+	}
+	h.sync()
+	if _, err := h.fs.Stat(here.Dir()); !errors.Is(err, fs.ErrNotExist) || !h.stopped {
+		t.Errorf("stopped %v, %v", h.stopped, err)
+	}
+}
+
+// TestAMovedReplicaOutlastsAShortageInItsRecovery checks a disk that lacks the memory to read its
+// journal again. It refuses commits until a later Recover succeeds.
+func TestAMovedReplicaOutlastsAShortageInItsRecovery(t *testing.T) {
+	h, last := failedClear(t, vfs.ErrExhausted)
+	h.silentDisk = true
+	h.sleep(diskFullRetryDelay)
+	h.send(&message.Recovered{Err: vfs.ErrExhausted})
+	expectDeletedAfterRetry(t, h, last.Incarnation)
+}
+
+// TestAMovedReplicaOutlastsAFailedAppend checks a sync that fails while the deletion waits for it.
+// The disk would not answer a truncation of the same incarnation.
+func TestAMovedReplicaOutlastsAFailedAppend(t *testing.T) {
+	h := newHarness(t)
+	h.ask(plain(1))
+	last := h.commits()[0]
+	h.send(&message.DeleteReplica{Reassigned: true})
+	h.disk = nil
+	h.send(&message.SyncFailed{Incarnation: last.Incarnation, Err: vfs.ErrDiskFull})
+	expectDeletedAfterRetry(t, h, last.Incarnation)
+}

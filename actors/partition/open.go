@@ -66,6 +66,8 @@ func (p *Partition) prioritizeRecovery(c stage.Context) {
 // follower that does not rest.
 func (p *Partition) recoveryReceived(c stage.Context, m *message.Recovered) {
 	switch {
+	case p.phase == deleting && p.reassigned && vfs.Shortage(m.Err): // the disk still refuses commits
+		p.deleteFilesLater(c, m.Err)
 	case p.phase == deleting:
 		p.deleteFiles(c)
 	case m.Err != nil:
