@@ -120,6 +120,7 @@ func (p *Partition) applyFetched(c stage.Context, m *message.ReplicaFetched) {
 		return
 	}
 	p.usedSinceSweep = p.usedSinceSweep || len(m.Batches) > 0
+	p.carried.noteLag(c, m.HighWatermark, p.log.End())
 	err := allowGaps(p.log, m, &p.replica.Leadership().Config)
 	if err == nil {
 		err = p.appendFetched(c, m.Batches)
@@ -137,7 +138,6 @@ func (p *Partition) applyFetched(c stage.Context, m *message.ReplicaFetched) {
 		c.Log().Error("records of the leader not appended; they are fetched again", "topic", p.replica.Leadership().TopicName, "epoch", m.LeaderEpoch, "err", err)
 		p.fetcher.backOff(c, p.carried.FetchBackoffMax)
 	}
-	p.carried.noteLag(c, m.HighWatermark, p.log.End())
 	p.replica.CaughtUpTo(m.HighWatermark)
 	// Records that the leader has deleted were committed.
 	p.applyEffects(c, p.replica.SetLeaderHighWatermark(max(m.HighWatermark, m.LogStart)))

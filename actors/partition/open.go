@@ -134,9 +134,20 @@ func (p *Partition) openLog(c stage.Context) {
 	to := p.handover
 	p.openTurn = openTurn{
 		work:       func() any { return openAndReplay(fs, options, &r, loader).handOver(to) },
-		isRecovery: p.carried.instances == 1 && !p.reopened && (p.carried.unproven || len(r.Entries) > 0),
+		isRecovery: p.opensForRecovery(len(r.Entries) > 0),
 	}
 	p.openTurn.begin(c, p.carried)
+}
+
+// opensForRecovery reports whether opening the log is a part of the node's recovery from its start.
+//
+// A leader opens an idle log at its first use, which can be hours later. That counts only if all
+// turns are taken. Otherwise one such log every few seconds would excuse a slow disk.
+func (p *Partition) opensForRecovery(hasJournalEntries bool) bool {
+	if p.carried.instances > 1 || p.reopened {
+		return false
+	}
+	return hasJournalEntries || p.carried.unproven && (!p.replica.Leads() || p.carried.Restart.Recovery.IsBusy())
 }
 
 // countsAborts reports whether every release that may open the log reads indexes with that count.

@@ -147,6 +147,22 @@ func TestAStoppedReplicaWaitsForNoTurn(t *testing.T) {
 	}
 }
 
+// TestALeadersFirstUseIsARecoveryOnlyInABurst checks that idle logs, which are opened one by one
+// long after the start, do not excuse a slow disk.
+func TestALeadersFirstUseIsARecoveryOnlyInABurst(t *testing.T) {
+	for _, isBurst := range []bool{false, true} {
+		h := newHarness(t, func(_ *harness, l *message.Leadership) { l.FromDisk = true })
+		ledgers := h.carried().Restart
+		for i := 1; isBurst && i < ledgers.Limits.Opens; i++ {
+			ledgers.Recovery.BeginOpen(message.PartitionID{Index: int32(i)}, false)
+		}
+		answerTo[*message.ProducersDescribed](h, h.ask(&message.DescribeProducers{}))
+		if got := ledgers.Recovery.IsRunning(h.now); got != isBurst {
+			t.Errorf("in a burst: %v, the node recovers: %v", isBurst, got)
+		}
+	}
+}
+
 func TestOnlyAFollowerThatGainsOnItsLeaderRecovers(t *testing.T) {
 	h := newHarness(t)
 	k := h.carried()
@@ -155,7 +171,7 @@ func TestOnlyAFollowerThatGainsOnItsLeaderRecovers(t *testing.T) {
 		highWatermark, end int64
 		want               bool
 	}{
-		{false, 100, 0, false}, {true, -1, 0, false},
+		{false, 100, 0, false}, {true, -1, 0, false}, {true, 100, 100, false},
 		{true, 100, 0, true}, {true, 300, 150, false}, {true, 300, 250, true},
 	} {
 		h.now = h.now.Add(time.Minute)

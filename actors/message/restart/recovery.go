@@ -50,6 +50,13 @@ func (r *Recovery) BeginOpen(id ids.PartitionID, isRecovery bool) bool {
 	return false
 }
 
+// IsBusy reports whether the next log would take the last turn, or wait for one.
+func (r *Recovery) IsBusy() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.opening)+1 >= r.opensMax
+}
+
 // EndOpen ends a log's turn, or its wait. If that begins the turn of another log, the caller must
 // send it message.OpenLog.
 func (r *Recovery) EndOpen(id ids.PartitionID, now time.Time) (next ids.PartitionID, hasNext bool) {
