@@ -24,6 +24,18 @@ func (r *lastingRun) notServing() string {
 	return ""
 }
 
+// linkDown returns two nodes that are not connected; empty if all are.
+func (r *lastingRun) linkDown() string {
+	for i, h := range r.trial.hosts {
+		for _, other := range r.trial.hosts[:i] {
+			if !r.trial.Mesh.Link(h.ID, other.ID).IsUp() {
+				return fmt.Sprintf("node %d has no link to node %d", h.ID, other.ID)
+			}
+		}
+	}
+	return ""
+}
+
 // unhealthy returns why the cluster could not do without any minority; empty if it could.
 func (r *lastingRun) unhealthy() string {
 	t := r.trial

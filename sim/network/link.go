@@ -41,6 +41,10 @@ func (l *Link) directionFrom(source message.NodeID) *linkDirection {
 // Other returns the node at the other end.
 func (l *Link) Other(node message.NodeID) message.NodeID { return l.directionFrom(node).target }
 
+// IsUp reports whether the nodes are connected. After Heal, a half-open link stays down until its
+// silence timeout.
+func (l *Link) IsUp() bool { return l.up }
+
 // SetRoundTrip puts the nodes at a distance. It is no fault, so Heal keeps it. Messages, credits
 // and new connections all take longer.
 func (l *Link) SetRoundTrip(d time.Duration) { l.distance = d / 2 }
