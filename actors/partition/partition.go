@@ -411,7 +411,8 @@ func (p *Partition) receiveISR(c stage.Context) {
 	case *checkISR:
 		p.checkISR(c)
 	case *message.NodeUnreachable:
-		p.replicaUnavailable(c, m.Node)
+		p.replica.MarkUnreachable(m.Node, c.Now())
+		p.proposeISR(c)
 	case *message.PartitionsAltered:
 		p.isrAltered(c, m)
 	case *message.DiskRoom:

@@ -85,15 +85,29 @@ func except(set []message.NodeID, node message.NodeID) []message.NodeID {
 	return slices.DeleteFunc(slices.Clone(set), func(n message.NodeID) bool { return n == node })
 }
 
-// MarkUnavailable reports that a node's replica cannot copy the next records: its disk is full, or
-// its node is unreachable. The leader does not wait for such a follower until it has more records
-// than before. If the node is this one and it leads, another replica in the ISR should lead.
+// MarkUnavailable reports that a node's replica cannot copy the next records, because its disk is
+// full. The leader does not wait for such a follower until it has more records than before. If the
+// node is this one and it leads, another replica in the ISR should lead.
 func (r *Replica) MarkUnavailable(node message.NodeID) {
 	if node == r.self {
 		r.mustResign = r.Leads() && len(r.leadership.ISR) > 1
 	} else if i := indexOf(r.followers, node); i >= 0 {
 		f := &r.followers[i]
 		f.unavailable = true
+		f.mustReach = max(f.mustReach, f.appended+1)
+	}
+}
+
+// unreachableFor is how long a report of a lost link counts. The broker actor repeats it twice in
+// that time, and a follower that rests sends no fetch when the link returns.
+const unreachableFor = time.Second
+
+// MarkUnreachable reports that this node has no link to another. The leader does not wait for that
+// follower until it fetches, or the reports end.
+func (r *Replica) MarkUnreachable(node message.NodeID, now time.Time) {
+	if i := indexOf(r.followers, node); i >= 0 {
+		f := &r.followers[i]
+		f.unreachableUntil = now.Add(unreachableFor)
 		f.mustReach = max(f.mustReach, f.appended+1)
 	}
 }
@@ -108,8 +122,9 @@ const (
 func (r *Replica) isrChange(f *follower, now time.Time, lag time.Duration) int {
 	durable := f.durableEnd(r.leadership.Config.Fsync)
 	late := durable < r.end && now.Sub(f.caughtUpAt) > lag
+	cannotCopy := f.unavailable || now.Before(f.unreachableUntil)
 	switch in := slices.Contains(r.leadership.ISR, f.node); {
-	case in && (late || f.unavailable && durable < r.end):
+	case in && (late || cannotCopy && durable < r.end):
 		return removeFromISR
 	case !in && !f.inMaximalISR && slices.Contains(r.leadership.KeptOut, f.node):
 	case !in && !f.inMaximalISR && durable < min(f.mustReach, r.end):

@@ -21,9 +21,10 @@ type follower struct {
 	// inMaximalISR: the follower is in the ISR or was proposed for it, and holds back the high
 	// watermark.
 	inMaximalISR bool
-	// unavailable: the follower cannot copy the next records. Its disk is full, or its node is
-	// unreachable.
+	// unavailable: the follower cannot copy the next records, for example for its full disk.
 	unavailable bool
+	// unreachableUntil is when the last report of a lost link expires; zero after a fetch.
+	unreachableUntil time.Time
 	// mustReach is beyond the end at which the follower was unavailable in this leader epoch. Until
 	// it gets there or has all records, it would join the ISR only to leave it again.
 	mustReach int64
@@ -72,6 +73,7 @@ func (f *follower) noteAppend(before, end int64, fsync bool, now time.Time) {
 // appended.
 func (f *follower) fetched(m *message.ReplicaFetch, end int64, fsync bool, now time.Time) {
 	f.unavailable = f.unavailable && m.LogEnd <= f.appended
+	f.unreachableUntil = time.Time{}
 	f.appended = m.LogEnd
 	f.reportedEnd = m.LogEnd
 	f.fetchedAt = now
