@@ -44,6 +44,18 @@ func pieceKey(position, field string, piece int) string {
 	return fmt.Sprintf(`%s%s,"partition":%s,"field":%s,"piece":%d}`, piecePrefix, parts[0], parts[1], name, piece)
 }
 
+// respelling turns the key that Go 1.26 encoded for text that is not UTF-8 into the key that Go 1.27
+// encodes. The first pair skips an escaped backslash.
+var respelling = strings.NewReplacer(`\\`, `\\`, `\ufffd`, "\ufffd")
+
+// currentKey returns the key under which a stored position is written now.
+func currentKey(key string) string {
+	if !strings.Contains(key, `\ufffd`) {
+		return key
+	}
+	return respelling.Replace(key)
+}
+
 // longFieldsOf returns those that the record of a position names.
 func longFieldsOf(value []byte) map[string]longField {
 	var position struct {
@@ -71,7 +83,8 @@ func (o *Offsets) Source(ctx context.Context, connector string) ([]connect.Offse
 func (o *Offsets) readSource(connector string) ([]connect.Offset, error) {
 	rows, all := o.rows(connector, positionPrefix, piecePrefix), []connect.Offset{}
 	for _, key := range slices.Sorted(maps.Keys(rows)) {
-		if !strings.HasPrefix(key, positionPrefix) {
+		isReplaced := currentKey(key) != key && rows[currentKey(key)] != nil
+		if !strings.HasPrefix(key, positionPrefix) || isReplaced {
 			continue
 		}
 		var offset connect.Offset
@@ -132,17 +145,23 @@ type SourceWriter struct {
 	connector string
 	// long has the stored long fields, by the key of their position.
 	long map[string]map[string]longField
+	// oldKeys lists the stored keys with the escaped spelling, by their currentKey.
+	oldKeys map[string][]string
 }
 
 // SourceWriter returns one that continues the offsets as they are now.
 func (o *Offsets) SourceWriter(connector string) *SourceWriter {
-	w := &SourceWriter{offsets: o, connector: connector, long: map[string]map[string]longField{}}
+	w := &SourceWriter{offsets: o, connector: connector, long: map[string]map[string]longField{},
+		oldKeys: map[string][]string{}}
 	rows := o.rows(connector, positionPrefix, piecePrefix)
 	for key, value := range rows {
 		fields := longFieldsOf(value)
 		maps.DeleteFunc(fields, func(_ string, f longField) bool { return f.Pieces > len(rows) })
 		if len(fields) > 0 {
 			w.long[key] = fields
+		}
+		if current := currentKey(key); current != key && strings.HasPrefix(key, positionPrefix) {
+			w.oldKeys[current] = append(w.oldKeys[current], key)
 		}
 	}
 	return w
@@ -154,11 +173,12 @@ func (w *SourceWriter) Append(records []*kgo.Record, offset connect.Offset) ([]*
 	if err != nil {
 		return nil, err
 	}
-	key := string(encoded)
+	key := currentKey(string(encoded))
 	inline, texts, err := splitFields(offset.Position)
 	if err != nil {
 		return nil, err
 	}
+	records = w.deleteOldKeys(records, key)
 	old, long := w.long[key], map[string]longField{}
 	for name, text := range texts {
 		long[name] = old[name]
@@ -183,6 +203,22 @@ func (w *SourceWriter) Append(records []*kgo.Record, offset connect.Offset) ([]*
 	}
 	own, err := w.offsets.record(json.RawMessage(key), inline, offset.Position == nil)
 	return append(records, own), err
+}
+
+// deleteOldKeys appends the tombstones for a position in the escaped spelling. Otherwise it would
+// return once the current one is deleted.
+func (w *SourceWriter) deleteOldKeys(records []*kgo.Record, key string) []*kgo.Record {
+	for _, old := range w.oldKeys[key] {
+		records = append(records, w.offsets.rawRecord(old, nil))
+		for name, field := range w.long[old] {
+			for i := range field.Pieces {
+				records = append(records, w.offsets.rawRecord(pieceKey(old, name, i), nil))
+			}
+		}
+		delete(w.long, old)
+	}
+	delete(w.oldKeys, key)
+	return records
 }
 
 // splitFields returns the short fields of a position, and the JSON of the long ones.
