@@ -121,6 +121,9 @@ func (c *Client) ping(ctx context.Context, brokers int) error {
 		if err == nil {
 			return nil
 		}
+		if _, isClosed := errors.AsType[*kgo.ErrFirstReadEOF](err); isClosed {
+			err = fmt.Errorf("%w; if it runs, is TLS or SASL missing or misconfigured?", err)
+		}
 		if last == nil || ctx.Err() == nil {
 			last = err
 		}

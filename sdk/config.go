@@ -34,6 +34,8 @@ func defaults() []kgo.Opt {
 		kgo.WithLogger(logger{}),
 		kgo.MetadataMinAge(100 * time.Millisecond), // a topic that was just created is found soon
 		kgo.UnknownTopicRetries(20),
+		// Connect's ping finds wrong settings. After it, a closed connection is an outage behind a proxy.
+		kgo.AlwaysRetryEOF(),
 		kgo.WithHooks(dialPause{}),
 		kgo.ProducerLinger(defaultLinger),
 		kgo.MaxBufferedBytes(int(shares.ProduceBuffer.Of(memory.Limit()))),

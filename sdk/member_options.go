@@ -29,7 +29,8 @@ type chosenOptions struct {
 	isolation    int8
 	instanceID   *string
 	partitioner  kgo.Partitioner
-	decompressor kgo.Decompressor
+	// probe is a closed client with these options.
+	probe *kgo.Client
 	// grace is how long a rebalance or a stop waits for running handlers.
 	grace        time.Duration
 	retryTimeout func(key int16) time.Duration
@@ -73,8 +74,9 @@ func (m *member) readOptions() error {
 	}
 	c.start, _ = probe.OptValue(kgo.ConsumeStartOffset).(kgo.Offset)
 	c.reset, _ = probe.OptValue(kgo.ConsumeResetOffset).(kgo.Offset)
-	if c.reset != kgo.NoResetOffset() && c.start != kgo.NewOffset().AtCommitted() {
-		// Others skip records when a committed offset is not in the log.
+	if bounded.Resets(probe) {
+		// Others skip records when a committed offset is not in the log. So does this one if the offset
+		// is past the end and has no leader epoch: see session.checkStarts.
 		c.reset = kgo.RewindOffset(time.Minute)
 	}
 	c.isolation, _ = probe.OptValue(kgo.FetchIsolationLevel).(int8)
@@ -83,7 +85,7 @@ func (m *member) readOptions() error {
 	}
 	c.partitioner, _ = probe.OptValue(kgo.RecordPartitioner).(kgo.Partitioner)
 	c.partitioner = partitioner.Over(c.partitioner)
-	c.decompressor = bounded.DecompressorOf(probe)
+	c.probe = probe
 	rebalance, _ := probe.OptValue(kgo.RebalanceTimeout).(time.Duration)
 	c.grace = min(drainTimeout, rebalance/3)
 	c.retryTimeout, _ = probe.OptValue(kgo.RetryTimeoutFn).(func(int16) time.Duration)

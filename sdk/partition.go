@@ -30,6 +30,8 @@ type partition struct {
 	// committed is the position that the broker has, and sent that of the last attempt.
 	committed, sent position
 
+	start startState
+
 	next int64 // the offset after the last fetched record
 	end  int64 // the high watermark, as last seen
 	// earlier is the checkpoint's newest epoch at the assignment.

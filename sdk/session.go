@@ -35,6 +35,8 @@ type session struct {
 
 	// committing is full during a commit, and rebalancing while partitions come or go.
 	committing, rebalancing chan struct{}
+	// watchNow ends the pause of watchLoop.
+	watchNow chan struct{}
 	// owned are the partitions that OnAssigned has got. rebalancing guards it.
 	owned []TopicPartition
 
@@ -46,7 +48,8 @@ type session struct {
 // runSession polls until ctx ends, or returns the reason for another session.
 func runSession(ctx context.Context, m *member) error {
 	s := &session{member: m, made: make(chan struct{}), committing: make(chan struct{}, 1), rebalancing: make(chan struct{}, 1),
-		seen: map[string]topicState{}, cancelCommit: func() {}, poller: polling.New(m.group, m.chosen.decompressor)}
+		seen: map[string]topicState{}, cancelCommit: func() {}, poller: polling.New(m.group, m.chosen.probe),
+		watchNow: make(chan struct{}, 1)}
 	var kill context.CancelFunc
 	s.alive, kill = context.WithCancel(m.chosen.parent)
 	defer kill()
@@ -132,15 +135,24 @@ func (s *session) dispatch(fetches kgo.Fetches) {
 			case t.TopicID != [16]byte{} && t.TopicID != p.topicID:
 				p.revoked = true
 				s.topicChanged(t.Topic)
+			case p.start != startTrusted && len(f.Records) > 0 && resumesAt < p.next:
+				s.rewind(p, max(f.LogStartOffset, 0))
 			case p.done.known() && resumesAt < p.next:
-				s.scheduler.rewind(p, resumesAt)
-				s.end(fmt.Errorf("%s/%d: the broker has lost records", t.Topic, f.Partition))
+				s.rewind(p, resumesAt)
 			case len(f.Records) > 0:
+				p.start = startTrusted
 				s.scheduler.dispatch(p, f)
 			}
 		}
 	})
 	s.scheduler.wake()
+}
+
+// rewind ends the session, so that the next one reads a partition from an earlier offset. The
+// scheduler's lock is held.
+func (s *session) rewind(p *partition, offset int64) {
+	s.scheduler.rewind(p, offset)
+	s.end(fmt.Errorf("%s/%d: the broker has lost records", p.Topic, p.Partition))
 }
 
 // fetchFailed decides whether the client goes on after an error, another session, or none.

@@ -9,6 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/internal/client/bounded"
+	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
 // noPosition is the position of a partition for which the group has committed nothing.
@@ -60,7 +63,12 @@ func (s *session) begin(ctx context.Context, offsets map[string]map[int32]kgo.Of
 	s.scheduler.mu.Lock()
 	defer s.scheduler.mu.Unlock()
 	for _, p := range added {
-		s.settleStart(p, offsets[p.Topic][p.Partition].EpochOffset())
+		at := offsets[p.Topic][p.Partition].EpochOffset()
+		s.settleStart(p, at)
+		if at.Offset > 0 && at.Offset == p.committed.offset && at.Epoch < 0 && bounded.Resets(s.chosen.probe) {
+			p.start = startUnchecked
+			delay.Wake(s.watchNow)
+		}
 		s.scheduler.assign(p)
 	}
 	return offsets, nil
@@ -155,11 +163,46 @@ func (s *session) resolveEnds(ctx context.Context, offsets map[string]map[int32]
 			}
 		}
 	}
-	ends, err := s.listEnds(ctx, wanted, s.chosen.isolation)
+	ends, err := s.listOffsets(ctx, wanted, logEnd, s.chosen.isolation)
 	for name, end := range ends {
 		offsets[name.Topic][name.Partition] = kgo.NewOffset().At(end)
 	}
 	return err
+}
+
+// startState reports whether a partition may have begun past the end of its log. franz-go validates
+// a commit with a leader epoch. Without one, it silently moves such a commit to the end.
+type startState int8
+
+const (
+	// startTrusted: the commit has an epoch, or a record at or after it has arrived.
+	startTrusted startState = iota
+	// startUnchecked: the commit has not been compared with the end of the log.
+	startUnchecked
+	// startListed: the log has reached the commit, but may have been shorter at the first fetch.
+	startListed
+)
+
+// checkStarts rewinds to the oldest record the partitions whose commit is past the end. It is not
+// part of begin, where a partition without a leader would hold up all others.
+func (s *session) checkStarts(ctx context.Context) {
+	unchecked := s.partitionsWhere(func(p *partition) bool { return p.start == startUnchecked })
+	names := slices.Collect(maps.Keys(unchecked))
+	ends, _ := s.listOffsets(ctx, names, logEnd, 0) // the next look may succeed
+	starts, _ := s.listOffsets(ctx, slices.Collect(maps.Keys(ends)), logStart, 0)
+	s.scheduler.mu.Lock()
+	defer s.scheduler.mu.Unlock()
+	for _, name := range names {
+		p := unchecked[name]
+		start, isListed := starts[name]
+		switch {
+		case !isListed || p.revoked || p.start != startUnchecked || s.scheduler.partitions[name] != p:
+		case ends[name] < p.next:
+			s.rewind(p, start)
+		default:
+			p.start = startListed
+		}
+	}
 }
 
 // fetchPositions returns the group's commits for all partitions of some topics.

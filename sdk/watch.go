@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
@@ -34,10 +34,10 @@ type clusterState struct {
 }
 
 // watchLoop looks for what franz-go does not report: topics that are missing or were made again,
-// and the growth of partitions that are not fetched.
+// commits past the end of a log, and the growth of partitions that are not fetched.
 func (s *session) watchLoop(ctx context.Context) {
 	var warned time.Time
-	for ; ctx.Err() == nil; delay.For(ctx, watchInterval) {
+	for ; ctx.Err() == nil; s.awaitWatch(ctx) {
 		err := s.watch(ctx)
 		if ctx.Err() != nil {
 			return
@@ -53,6 +53,14 @@ func (s *session) watchLoop(ctx context.Context) {
 	}
 }
 
+func (s *session) awaitWatch(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-s.watchNow:
+	case <-time.After(watchInterval):
+	}
+}
+
 func (s *session) watch(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*watchInterval)
 	defer cancel()
@@ -63,15 +71,9 @@ func (s *session) watch(ctx context.Context) error {
 	if _, err := s.describe(ctx, topics); err != nil {
 		return err
 	}
-	var full []TopicPartition
-	s.scheduler.mu.Lock()
-	for _, p := range s.scheduler.all() {
-		if p.full {
-			full = append(full, p.TopicPartition)
-		}
-	}
-	s.scheduler.mu.Unlock()
-	ends, _ := s.listEnds(ctx, full, 0) // the next look may succeed
+	s.checkStarts(ctx)
+	full := s.partitionsWhere(func(p *partition) bool { return p.full })
+	ends, _ := s.listOffsets(ctx, slices.Collect(maps.Keys(full)), logEnd, 0) // the next look may succeed
 	s.scheduler.mu.Lock()
 	defer s.scheduler.mu.Unlock()
 	for name, end := range ends {
@@ -80,6 +82,15 @@ func (s *session) watch(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// partitionsWhere returns the assigned partitions that match.
+func (s *session) partitionsWhere(matches func(*partition) bool) map[TopicPartition]*partition {
+	s.scheduler.mu.Lock()
+	defer s.scheduler.mu.Unlock()
+	found := maps.Clone(s.scheduler.partitions)
+	maps.DeleteFunc(found, func(_ TopicPartition, p *partition) bool { return !matches(p) })
+	return found
 }
 
 // describe returns the state of topics. It ends the session if one is not the topic that the
@@ -157,13 +168,16 @@ func (s *session) compareTopic(name string, state topicState, err error) error {
 // The scheduler's lock is held.
 func (s *session) topicChanged(name string) { s.end(fmt.Errorf("%s: %w", name, errTopicChanged)) }
 
-// listEnds returns the ends of logs, as a reader with an isolation level sees them. With an error,
-// some are missing.
-func (s *session) listEnds(ctx context.Context, of []TopicPartition, isolation int8) (map[TopicPartition]int64, error) {
+// The timestamps for which ListOffsets returns the bounds of a log.
+const logEnd, logStart = -1, -2
+
+// listOffsets returns the ends or starts of logs, as a reader with an isolation level sees them. It
+// sorts the partitions. With an error, some are missing.
+func (s *session) listOffsets(ctx context.Context, of []TopicPartition, timestamp int64,
+	isolation int8) (map[TopicPartition]int64, error) {
 	if len(of) == 0 {
 		return nil, nil
 	}
-	const latest = -1
 	request := kmsg.NewPtrListOffsetsRequest()
 	request.IsolationLevel = isolation
 	slices.SortFunc(of, TopicPartition.compare)
@@ -173,7 +187,7 @@ func (s *session) listEnds(ctx context.Context, of []TopicPartition, isolation i
 		}
 		p := kmsg.NewListOffsetsRequestTopicPartition()
 		p.Partition = name.Partition
-		p.Timestamp = latest
+		p.Timestamp = timestamp
 		topic := &request.Topics[len(request.Topics)-1]
 		topic.Partitions = append(topic.Partitions, p)
 	}
@@ -181,15 +195,15 @@ func (s *session) listEnds(ctx context.Context, of []TopicPartition, isolation i
 	if response == nil {
 		return nil, err
 	}
-	ends := map[TopicPartition]int64{}
+	offsets := map[TopicPartition]int64{}
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
 			if p.ErrorCode != 0 {
 				err = fmt.Errorf("%s/%d: %w", t.Topic, p.Partition, kerr.ErrorForCode(p.ErrorCode))
 				continue
 			}
-			ends[TopicPartition{t.Topic, p.Partition}] = p.Offset
+			offsets[TopicPartition{t.Topic, p.Partition}] = p.Offset
 		}
 	}
-	return ends, err
+	return offsets, err
 }

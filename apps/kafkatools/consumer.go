@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 )
 
@@ -227,7 +226,8 @@ func (c *consumer) run(probe cluster, options []kgo.Opt) error {
 		c.logEnd(err)
 		return nil
 	}
-	c.poller = polling.New("kafka-console-consumer", bounded.DecompressorOf(probe.client))
+	c.poller = polling.New("kafka-console-consumer", probe.client)
+	options = append(options, kgo.AlwaysRetryEOF())
 	client, err := kgo.NewClient(append(options, c.poller.Options()...)...)
 	if err != nil {
 		return err
@@ -293,7 +293,7 @@ func isFinal(err error) bool {
 	case isLoss, isOfGroup && rejoins, errors.Is(err, context.Canceled), errors.Is(err, kerr.UnknownTopicOrPartition):
 		return false
 	}
-	return !isTransient(err)
+	return !isTransient(err) && !polling.IsOutage(err)
 }
 
 // print writes records up to the limit. Positions advance only after the output has been written.

@@ -122,7 +122,7 @@ func newProducer(v *invocation, p clientProperties) (*producer, error) {
 		deliveryTimeout: p.duration(v.options, "delivery.timeout.ms", 2*time.Minute),
 		batchBytes:      p.number(v.options, "batch.size", 16<<10),
 	}
-	options := append(baseOptions(), kgo.AllowAutoTopicCreation())
+	options := append(baseOptions(), kgo.AllowAutoTopicCreation(), kgo.AlwaysRetryEOF())
 	if retries := p.number(v.options, "retries", -1); retries >= 0 {
 		options = append(options, kgo.RecordRetries(retries))
 	}

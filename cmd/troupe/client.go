@@ -106,7 +106,8 @@ func (b *clusterAddress) dial(ctx context.Context, options ...kgo.Opt) (*kgo.Cli
 	if b.wait != nil {
 		options = append(b.wait.options(), options...)
 	}
-	client, err := b.newClient(append(b.withoutBadSeeds(ctx), options...)...)
+	// The ping finds wrong settings. After it, a closed connection is an outage behind a proxy.
+	client, err := b.newClient(slices.Concat(b.withoutBadSeeds(ctx), options, []kgo.Opt{kgo.AlwaysRetryEOF()})...)
 	if err != nil {
 		return nil, err
 	}

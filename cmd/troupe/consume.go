@@ -21,7 +21,6 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/console/records/filter"
 	"github.com/troupe-broker/troupe/apps/recordfile"
-	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/logscan"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
@@ -293,7 +292,7 @@ func (s *consumeFlags) dialConsumer(ctx context.Context, r *recordPrinter, optio
 		return nil, err
 	}
 	probe.Close()
-	r.poller = polling.New("consume", bounded.DecompressorOf(probe))
+	r.poller = polling.New("consume", probe)
 	options = append(options, kgo.KeepControlRecords(), kgo.FetchMaxWait(500*time.Millisecond))
 	if s.committed {
 		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
@@ -410,7 +409,8 @@ type format func(w io.Writer, r *kgo.Record) error
 // fetchError returns the error that ends the command after the records are printed.
 func fetchError(fetches kgo.Fetches) error {
 	for _, e := range fetches.Errors() {
-		if !errors.Is(e.Err, context.DeadlineExceeded) { // of a poll
+		// The deadline is the poll's, and --timeout limits an outage.
+		if !errors.Is(e.Err, context.DeadlineExceeded) && !polling.IsOutage(e.Err) {
 			return fmt.Errorf("%s partition %d: %w", e.Topic, e.Partition, e.Err)
 		}
 	}

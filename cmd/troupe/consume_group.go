@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"sync"
 	"time"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/client/logscan"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
+	"github.com/troupe-broker/troupe/internal/client/polling"
 	"github.com/troupe-broker/troupe/internal/client/position"
 )
 
@@ -23,6 +25,8 @@ type groupConsumer struct {
 	*recordPrinter
 	from   offsets.Spec    // for partitions without a committed offset
 	bounds *offsets.Bounds // of the topic at the start, to end there; nil: there is no end
+	// warnings is where a commit past the end is reported.
+	warnings io.Writer
 
 	mu          sync.Mutex
 	nextOffsets map[int32]int64 // of the assigned partitions
@@ -57,7 +61,7 @@ func (s *consumeFlags) runGroup(ctx context.Context, topic string, r *recordPrin
 	if err != nil {
 		return err
 	}
-	m := &groupConsumer{recordPrinter: r, from: from, nextOffsets: map[int32]int64{}}
+	m := &groupConsumer{recordPrinter: r, from: from, warnings: s.wait.out, nextOffsets: map[int32]int64{}}
 	if err := s.withAdmin(ctx, func(a *kadm.Client) error { return s.checkTopic(ctx, a, topic, m) }); err != nil {
 		return err
 	}
@@ -120,14 +124,26 @@ func (m *groupConsumer) assigned(name string) func(context.Context, *kgo.Client,
 	}
 }
 
+// endsTimeout is how long a partition without a leader delays an assignment.
+const endsTimeout = 2 * time.Second
+
 // positions returns the offsets at which partitions are read on, -1 if it cannot be found out. They
 // show deleted records, and an end: a partition that was read to its end already returns no record.
 func (m *groupConsumer) positions(ctx context.Context, a *kadm.Client, name string, got map[string][]int32) map[int32]int64 {
 	places := map[int32]int64{}
 	committed, err := offsets.Committed(ctx, a, name)
+	listing, cancel := context.WithTimeout(ctx, endsTimeout)
+	defer cancel()
+	ends, _ := a.ListEndOffsets(listing, m.export.Topic) // without an end, a commit is trusted
 	for _, p := range got[m.export.Topic] {
 		o, ok := committed.Lookup(m.export.Topic, p)
 		hasOffset := ok && o.At >= 0
+		end, isListed := ends.Lookup(m.export.Topic, p)
+		if hasOffset && o.LeaderEpoch < 0 && isListed && end.Err == nil && o.At > end.Offset {
+			printEscaped(m.warnings, "troupe: warning: the group has committed offset %d of %s/%d, which ends at %d: "+
+				"--from decides where it continues\n", o.At, m.export.Topic, p, end.Offset)
+			hasOffset = false
+		}
 		switch {
 		case err != nil, ok && o.Err != nil, !hasOffset && m.bounds == nil:
 			places[p] = -1
@@ -226,7 +242,7 @@ func (m *groupConsumer) passExhausted(ctx context.Context, client *kgo.Client) {
 // write prints records, and then marks them for the next commit.
 func (m *groupConsumer) write(client *kgo.Client, fetches kgo.Fetches) error {
 	for _, e := range fetches.Errors() {
-		if session, ok := errors.AsType[*kgo.ErrGroupSession](e.Err); ok {
+		if session, ok := errors.AsType[*kgo.ErrGroupSession](e.Err); ok && !polling.IsOutage(e.Err) {
 			return fmt.Errorf("group %s: %w", client.OptValue(kgo.ConsumerGroup), session.Err)
 		}
 	}

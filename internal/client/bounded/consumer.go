@@ -2,9 +2,11 @@ package bounded
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -18,13 +20,20 @@ const emptyResponseMax = 128
 // franz-go decodes a whole response as soon as it arrives. So the consumer delays the arrival, in
 // a hook of the connection, and ends the decoding with an error of the decompressor. It must never
 // wait in the decompressor: a rebalance waits for that, and keeps polls from freeing memory.
+//
+// franz-go counts such a cut as a failed fetch, so the consumer also cancels the retry backoff.
 type Consumer struct {
 	budget       *budget
 	decompressor kgo.Decompressor
+	backoff      func(failures int) time.Duration
 	expansion    expansion
 	// client and its limits are set once, before it fetches.
 	client                             *kgo.Client
 	minBytes, maxBytes, partitionBytes int32
+	// resets is set if the client resets an offset that is out of range.
+	resets bool
+	// wasCut has the partitions that were cut since their last such offset. Only Poll uses it.
+	wasCut map[partitionID]bool
 
 	// The budget's lock guards the rest.
 	account
@@ -37,19 +46,37 @@ type Consumer struct {
 	// left is how much these responses may still decode.
 	left int64
 	// others is what other consumers held at the last admission.
-	others   int64
+	others int64
+	// cuts is at least the number of cut responses whose backoff franz-go has not asked for yet, and
+	// at most one for each broker.
+	cuts     int64
 	isClosed bool
 }
 
-// NewConsumer takes the name under which Use reports the consumer, and the decompressor that its
-// client would have otherwise.
-func NewConsumer(name string, decompressor kgo.Decompressor) *Consumer {
-	return &Consumer{budget: process, decompressor: decompressor, account: account{name: name}}
+// NewConsumer takes the name under which Use reports the consumer. like has the decompressor and the
+// retry backoff that the consumer's client would have otherwise. It may be closed.
+func NewConsumer(name string, like *kgo.Client) *Consumer {
+	return &Consumer{budget: process, decompressor: decompressorOf(like), account: account{name: name},
+		backoff: like.OptValue(kgo.RetryBackoffFn).(func(int) time.Duration), wasCut: map[partitionID]bool{}}
 }
 
 // Options must follow the client's other options.
 func (c *Consumer) Options() []kgo.Opt {
-	return []kgo.Opt{kgo.WithHooks(hooks{c}), kgo.WithDecompressor(decompressFunc(c.decompress))}
+	return []kgo.Opt{kgo.WithHooks(hooks{c}), kgo.WithDecompressor(decompressFunc(c.decompress)),
+		kgo.RetryBackoffFn(c.retryBackoff)}
+}
+
+// retryBackoff returns no pause after a cut. franz-go calls it as soon as it has decoded the
+// response. A request that fails at that moment can take the cut's place, which costs one pause.
+func (c *Consumer) retryBackoff(failures int) time.Duration {
+	c.budget.mu.Lock()
+	isCut := c.cuts > 0
+	c.cuts = max(c.cuts-1, 0)
+	c.budget.mu.Unlock()
+	if isCut {
+		return 0
+	}
+	return c.backoff(failures)
 }
 
 // Part returns the memory for the consumer's records, with those that its owner keeps.
@@ -85,13 +112,32 @@ func (c *Consumer) Poll(ctx context.Context, most int) kgo.Fetches {
 		for _, topic := range fetch.Topics {
 			for i := range topic.Partitions {
 				p := &topic.Partitions[i]
-				p.Err = lasting(p.Err)
+				p.Err = c.errorOf(partitionID{topic.Topic, p.Partition}, p.Err)
 				bytes += memoryOf(p.Records)
 			}
 		}
 	}
 	c.setPolled(bytes)
 	return fetches
+}
+
+type partitionID struct {
+	topic  string
+	number int32
+}
+
+// errorOf returns a partition's error for the caller. After five failed fetches in a row, franz-go
+// reports an offset that is out of range although it resets it. Cuts must not have that effect.
+func (c *Consumer) errorOf(p partitionID, err error) error {
+	if errors.Is(err, errEnough) {
+		c.wasCut[p] = true
+		return nil
+	}
+	if c.resets && c.wasCut[p] && errors.Is(err, kerr.OffsetOutOfRange) {
+		delete(c.wasCut, p)
+		return nil
+	}
+	return lasting(err)
 }
 
 func memoryOf(records []*kgo.Record) (bytes int64) {
@@ -164,6 +210,9 @@ func (c *Consumer) decompress(src []byte, codec kgo.CompressionCodecType) ([]byt
 	b.mu.Lock()
 	// Many responses can be admitted before any shows its size, so the bound is checked again.
 	hasEnough := c.left <= 0 || b.held-c.held > c.others+share || b.held-c.promised >= 2*share
+	if hasEnough {
+		c.cuts = min(c.cuts+1, c.responses())
+	}
 	b.mu.Unlock()
 	if hasEnough {
 		return nil, errEnough
@@ -183,6 +232,12 @@ func (c *Consumer) spend(bytes int64) {
 	c.hold(c.held + bytes - expected)
 }
 
+// Resets reports whether a client resets an offset that is out of range, or returns an error.
+func Resets(client *kgo.Client) bool {
+	return client.OptValue(kgo.ConsumeResetOffset) != kgo.NoResetOffset() &&
+		client.OptValue(kgo.ConsumeStartOffset) != kgo.NewOffset().AtCommitted()
+}
+
 // hooks has the methods that franz-go calls.
 type hooks struct{ c *Consumer }
 
@@ -196,6 +251,7 @@ func (h hooks) OnNewClient(client *kgo.Client) {
 	c.minBytes, _ = client.OptValue(kgo.FetchMinBytes).(int32)
 	c.maxBytes, _ = client.OptValue(kgo.FetchMaxBytes).(int32)
 	c.partitionBytes, _ = client.OptValue(kgo.FetchMaxPartitionBytes).(int32)
+	c.resets = Resets(client)
 	b.readers.Add(1)
 	b.mu.Lock()
 	b.accounts = append(b.accounts, &c.account)

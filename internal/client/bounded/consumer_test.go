@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/bounded"
@@ -56,7 +57,9 @@ func (b *backlog) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte
 var decompressor = kgo.DefaultDecompressor()
 
 func (b *backlog) consumer(t *testing.T, name string) (*bounded.Consumer, *kgo.Client) {
-	c := bounded.NewConsumer(name, b)
+	// No request fails, so no test may wait for the backoff.
+	like := b.NewClient(t, kgo.WithDecompressor(b), kgo.RetryBackoffFn(func(int) time.Duration { return time.Hour }))
+	c := bounded.NewConsumer(name, like)
 	return c, b.NewClient(t, append(c.Options(), broker.FromStart("t", int32(b.partitions)))...)
 }
 
@@ -133,4 +136,31 @@ func TestAWaitNamesTheHolder(t *testing.T) {
 	}
 	holder.Close()
 	b.readAll(t, other)
+}
+
+func TestCutsCauseNoPauseAndNoError(t *testing.T) {
+	bounded.SetShare(t, mib)
+	b := newBacklog(t, 1, 60, mib)
+	like := b.NewClient(t, kgo.RetryBackoffFn(func(int) time.Duration { return 3 * time.Second }))
+	c := bounded.NewConsumer("slow", like)
+	// With this minimum, each response has more batches than the consumer decodes.
+	kafka := b.NewClient(t, append(c.Options(), broker.FromStart("t", 1), kgo.FetchMinBytes(2*kib))...)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	readUntil := func(offset int64) {
+		for last := int64(-1); last < offset; {
+			fetches := c.Poll(ctx, 0)
+			if err := fetches.Err(); err != nil {
+				t.Fatalf("after offset %d: %v", last, err)
+			}
+			fetches.EachRecord(func(r *kgo.Record) { last = r.Offset })
+		}
+	}
+	readUntil(15)
+	var start kadm.Offsets
+	start.AddOffset("t", 0, 55, -1)
+	if _, err := kadm.NewClient(kafka).DeleteRecords(ctx, start); err != nil {
+		t.Fatal(err)
+	}
+	readUntil(59)
 }

@@ -30,8 +30,8 @@ var errEnough = errors.New("the fetch has enough records")
 // Decompression can take twice the size of its result in addition.
 func BatchLimit() kgo.Opt { return kgo.MaxDecompressBatchBytes(int(min(memory.Available()/3, 1<<30))) }
 
-// DecompressorOf returns the decompressor that a client's options have chosen.
-func DecompressorOf(client *kgo.Client) kgo.Decompressor {
+// decompressorOf returns the decompressor that a client's options have chosen.
+func decompressorOf(client *kgo.Client) kgo.Decompressor {
 	return client.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
 }
 
@@ -91,7 +91,7 @@ type Reader struct {
 }
 
 // NewReader returns a reader that decompresses like a client. It must be closed, once.
-func NewReader(like *kgo.Client) *Reader { return process.newReader(DecompressorOf(like)) }
+func NewReader(like *kgo.Client) *Reader { return process.newReader(decompressorOf(like)) }
 
 func (b *budget) newReader(decompressor kgo.Decompressor) *Reader {
 	b.readers.Add(1)

@@ -9,13 +9,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/bounded"
+	"github.com/troupe-broker/troupe/internal/client/clientconfig"
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 const (
@@ -41,8 +45,8 @@ type Poller struct {
 type period struct{ first, last time.Time }
 
 // New takes the arguments of [bounded.NewConsumer].
-func New(name string, decompressor kgo.Decompressor) *Poller {
-	return &Poller{Consumer: bounded.NewConsumer(name, decompressor)}
+func New(name string, like *kgo.Client) *Poller {
+	return &Poller{Consumer: bounded.NewConsumer(name, like)}
 }
 
 // Options must follow the other options of the client that p polls.
@@ -51,7 +55,7 @@ func (p *Poller) Options() []kgo.Opt {
 }
 
 // Poll is PollRecords of a client without Options, except that a partition can have ErrDamaged, and
-// that the result can be empty.
+// that the result can be empty. An outage is an error only within a kgo.ErrGroupSession.
 func (p *Poller) Poll(ctx context.Context, most int) kgo.Fetches {
 	delay.For(ctx, p.pause)
 	fetches := p.Consumer.Poll(ctx, most)
@@ -81,7 +85,18 @@ func (p *Poller) filter(fetches kgo.Fetches, now time.Time) {
 
 func isFetchRepeated(err error) bool {
 	_, isOfGroup := errors.AsType[*kgo.ErrGroupSession](err)
-	return !isOfGroup && kerr.IsRetriable(err)
+	return !isOfGroup && (kerr.IsRetriable(err) || IsOutage(err))
+}
+
+// IsOutage reports whether the brokers, or the issuer of the login's secret, cannot be reached.
+// franz-go keeps trying after such an error, and a group's member joins again.
+func IsOutage(err error) bool {
+	if fault.Incurable(err) || errors.Is(err, context.Canceled) {
+		return false
+	}
+	_, isOfNetwork := errors.AsType[*net.OpError](err)
+	return isOfNetwork || clientconfig.LacksSecret(err) ||
+		fault.IsOneOf(err, io.EOF, io.ErrUnexpectedEOF, fault.ErrNoToken)
 }
 
 // lasting returns the error for the caller, or nil if it passes.

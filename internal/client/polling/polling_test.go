@@ -2,11 +2,17 @@ package polling
 
 import (
 	"context"
+	"fmt"
+	"io"
+	"net"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
 func filtered(p *Poller, second int64, err error, records ...*kgo.Record) error {
@@ -43,5 +49,22 @@ func TestPausesGrowUntilRecordsArrive(t *testing.T) {
 	filtered(&p, 0, kerr.CorruptMessage, &kgo.Record{})
 	if longest != pauseMax || p.pause != 0 {
 		t.Errorf("the pause is %v, and %v after a record", longest, p.pause)
+	}
+}
+
+func TestAnOutageIsNoError(t *testing.T) {
+	refused := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	for _, err := range []error{fmt.Errorf("first read: %w", io.EOF), fault.ErrNoToken, refused} {
+		if got := filtered(&Poller{}, 0, err); got != nil {
+			t.Errorf("a poll returns %T", got)
+		}
+		if ofGroup := (&kgo.ErrGroupSession{Err: err}); filtered(&Poller{}, 0, ofGroup) == nil || !IsOutage(ofGroup) {
+			t.Errorf("%T of a group is hidden, or is no outage", err)
+		}
+	}
+	for _, err := range []error{kerr.SaslAuthenticationFailed, kgo.ErrClientClosed, context.DeadlineExceeded} {
+		if got := filtered(&Poller{}, 0, err); got != err {
+			t.Errorf("%v gives %v", err, got)
+		}
 	}
 }

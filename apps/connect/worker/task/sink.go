@@ -16,7 +16,6 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/tables/tablesync"
 	"github.com/troupe-broker/troupe/apps/connect/worker/state"
-	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/level"
@@ -154,7 +153,7 @@ func (s *sinkRun) copy(from connect.Checkpoints) error {
 	if s.isOrdered && s.connector.Tasks > 1 {
 		s.report.setDetail("key order", "one task reads all partitions of a topic, unless key.order is false")
 	}
-	s.poller = polling.New(s.id.Connector, bounded.DecompressorOf(s.env.Cluster.Kafka))
+	s.poller = polling.New(s.id.Connector, s.env.Cluster.Kafka)
 	options := []kgo.Opt{kgo.ConsumePartitions(offsets), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxBytes(fetchBytes),
 		kgo.FetchMaxPartitionBytes(int32(s.merges.queueBytes)), kgo.FetchMaxWait(wait), kgo.WithHooks(&s.interruptions)}
