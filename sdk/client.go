@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/client/clientconfig"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/client/refusal"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 )
@@ -53,7 +54,7 @@ type Client struct {
 // client with it.
 //
 // If no broker answers, Connect tries again until the deadline of ctx. Without a deadline it tries
-// each broker once, for about 10 seconds.
+// each broker once, for about 10 seconds. Like Ping, it refuses a Troupe that is too old.
 //
 // Connect refuses options that would break a guarantee: kgo.ManualFlushing,
 // kgo.DefaultProduceTopicAlways, kgo.KeepControlRecords, options that consume (kgo.ConsumeTopics,
@@ -96,12 +97,17 @@ const (
 
 // Ping checks the connection of a franz-go client that was made with the result of Options. A SCRAM
 // password with special characters, such as a no-break space, has two forms. Ping tries both.
+//
+// It refuses a Troupe whose feature level is below that of the previous release.
 func Ping(ctx context.Context, client *kgo.Client) error {
 	err := client.Ping(ctx)
 	if errors.Is(err, kerr.SaslAuthenticationFailed) && clientconfig.HasTwoPasswords(client) {
-		return client.Ping(ctx)
+		err = client.Ping(ctx)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return level.Require(ctx, client)
 }
 
 // ping waits for the first answer of a broker.
@@ -118,8 +124,8 @@ func (c *Client) ping(ctx context.Context, brokers int) error {
 			err = try.Err()
 		}
 		cancel()
-		if err == nil {
-			return nil
+		if err == nil || errors.Is(err, level.ErrTooOld) {
+			return err
 		}
 		if _, isClosed := errors.AsType[*kgo.ErrFirstReadEOF](err); isClosed {
 			err = fmt.Errorf("%w; if it runs, is TLS or SASL missing or misconfigured?", err)

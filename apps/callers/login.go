@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/sdk"
@@ -66,18 +67,22 @@ func (l *Login) askSeeds(ctx context.Context, ask func(context.Context, *kgo.Bro
 		ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
 		err = ask(ctx, seed)
 		cancel()
-		if err == nil || errors.Is(err, kerr.SaslAuthenticationFailed) {
+		if err == nil || errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, level.ErrTooOld) {
 			return err
 		}
 	}
 	return l.config.Explain(client, err)
 }
 
-// check makes a new connection, and sends a request that needs a login but no right.
+// check makes a new connection, and sends a request that needs a login but no right. It refuses
+// a Troupe that is too old.
 func (l *Login) check(ctx context.Context) error {
 	l.checked.Store(time.Now().UnixNano())
 	return l.askSeeds(ctx, func(ctx context.Context, seed *kgo.Broker) error {
 		_, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, seed)
+		if err == nil {
+			_, err = level.Of(ctx, seed)
+		}
 		return err
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 )
 
@@ -25,7 +26,7 @@ var incurableErrors = []error{
 	kerr.InvalidTopicException, kerr.InvalidGroupID, kerr.InvalidSessionTimeout, kerr.InvalidTransactionTimeout, kerr.InvalidRequiredAcks,
 	kerr.InconsistentGroupProtocol, kerr.UnsupportedAssignor, kerr.InvalidRegularExpression,
 	kerr.UnsupportedVersion, kerr.UnsupportedForMessageFormat, kerr.UnsupportedCompressionType,
-	kerr.FencedInstanceID, kgo.ErrClientClosed,
+	kerr.FencedInstanceID, kgo.ErrClientClosed, level.ErrTooOld,
 }
 
 // Incurable reports whether no wait can cure an error. A token that cannot be fetched is not such

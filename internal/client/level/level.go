@@ -1,23 +1,52 @@
-// Package level reads a cluster's feature level, for clients that store formats of their own.
-// While the level is held, they write only what its release can read.
+// Package level reads a cluster's feature level, and refuses a Troupe below the floor. Kafka has no
+// level, and is never refused.
 package level
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
-// Release040 is the level of release 0.4.0.
-const Release040 = 4
+// The levels of the releases that have begun an edition of connectors.
+const Release040, Release050, Release060 = 4, 5, 6
 
-// Release050 is the level of release 0.5.0.
-const Release050 = 5
+// ErrTooOld is the error for a Troupe below protocol.FloorLevel.
+var ErrTooOld = errors.New("the cluster is too old")
 
-// Release060 is the level of release 0.6.0.
-const Release060 = 6
+// Check returns ErrTooOld for a level below the floor. Kafka's level is 0.
+func Check(level int16) error {
+	if level == 0 || level >= protocol.FloorLevel {
+		return nil
+	}
+	return fmt.Errorf("%w: it has feature level %d, and this program needs %d. Upgrade the cluster to Troupe 0.7.0 "+
+		"and raise its level with that release's 'troupe cluster upgrade', or use that release's programs",
+		ErrTooOld, level, protocol.FloorLevel)
+}
+
+// seedTimeout is how long Require waits for one seed broker.
+const seedTimeout = time.Second
+
+// Require returns ErrTooOld or nil, for a client that has just reached a seed broker. An unknown
+// level is no error, since the caller waits for the end of an outage in its own way.
+func Require(ctx context.Context, client *kgo.Client) error {
+	for _, seed := range client.SeedBrokers() {
+		ctx, cancel := context.WithTimeout(ctx, seedTimeout)
+		_, err := Of(ctx, seed)
+		cancel()
+		if err == nil || errors.Is(err, ErrTooOld) {
+			return err
+		}
+	}
+	return nil
+}
 
 // IsBelow reports whether a cluster has a lower level than the wanted one. Kafka has no level, so
 // the result is false there.
@@ -26,7 +55,8 @@ func IsBelow(ctx context.Context, to kmsg.Requestor, wanted int16) (bool, error)
 	return level > 0 && level < wanted, err
 }
 
-// Of returns a cluster's level, and 0 for Kafka. The request needs no rights.
+// Of returns a cluster's level, and 0 for Kafka. It returns ErrTooOld below the floor. The request
+// needs no rights.
 func Of(ctx context.Context, to kmsg.Requestor) (int16, error) {
 	q := kmsg.NewPtrApiVersionsRequest()
 	// A broker refuses the request without a name. A client adds its own, but a kgo.Broker does not.
@@ -40,7 +70,7 @@ func Of(ctx context.Context, to kmsg.Requestor) (int16, error) {
 	}
 	for _, f := range r.FinalizedFeatures {
 		if f.Name == "troupe.version" {
-			return f.MaxVersionLevel, nil
+			return f.MaxVersionLevel, Check(f.MaxVersionLevel)
 		}
 	}
 	return 0, kerr.ErrorForCode(r.ErrorCode)

@@ -24,6 +24,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/worker/cli"
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/internal/format/switches"
 	"github.com/troupe-broker/troupe/internal/format/text"
@@ -137,7 +138,7 @@ func awaitBroker(ctx context.Context, probe *kgo.Client, patience time.Duration)
 	var logged time.Time
 	for {
 		err := sdk.Ping(ctx, probe)
-		if err == nil || errors.Is(err, kerr.SaslAuthenticationFailed) {
+		if err == nil || errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, level.ErrTooOld) {
 			return err
 		}
 		if time.Since(logged) >= logInterval {
