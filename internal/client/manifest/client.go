@@ -83,9 +83,6 @@ func (open Client) Write(ctx context.Context, app string, entries ...Entry) erro
 	var records []*kgo.Record
 	for _, e := range entries {
 		e.App = app
-		if e.Fenced {
-			e.Kind += fenceSuffix
-		}
 		value, _ := json.Marshal(e) // its types cannot fail
 		records = append(records, &kgo.Record{Topic: TopicOf(app), Key: []byte(e.key()), Value: value})
 	}

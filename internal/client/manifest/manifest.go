@@ -35,9 +35,12 @@ const (
 	Reset = "reset"
 	// Flows has the application's Flow for each topic that a part writes, as JSON in Kind.
 	Flows = "flows"
-	// Predecessor has the result of [Manifest.Predecessor] in Kind. It precedes Version and Flows.
-	Predecessor = "predecessor"
 )
+
+// fenceSuffix can end the stored Kind of a claim, since releases up to 0.7.0 add it. It is a stored
+// format, so it must not be reworded.
+const fenceSuffix = " [written by a newer Troupe. To roll back, run the newer build until its lag is 0, " +
+	"and stop all its copies with SIGTERM. Do not rename or reset anything]"
 
 // Entry is a record of a manifest. A later one with the same type and name replaces it.
 type Entry struct {
@@ -58,8 +61,6 @@ type Entry struct {
 	Path string `json:"path,omitempty"`
 	// Unused is true if a topology without the topic has started last.
 	Unused bool `json:"unused,omitempty"`
-	// Fenced makes releases up to 0.4.0 refuse a claim. It is stored as a suffix of Kind.
-	Fenced bool `json:"-"`
 	// Withdrawn removes the entry.
 	Withdrawn bool `json:"withdrawn,omitempty"`
 }
@@ -108,7 +109,7 @@ func (m *Manifest) add(r *kgo.Record) error {
 	if json.Unmarshal(r.Value, &e) != nil || e.App != m.App || string(r.Key) != e.key() || !e.isValid() {
 		return ErrForeign
 	}
-	e.Kind, e.Fenced = strings.CutSuffix(e.Kind, fenceSuffix)
+	e.Kind = strings.TrimSuffix(e.Kind, fenceSuffix)
 	m.entries[e.key()] = e
 	if e.Withdrawn {
 		delete(m.entries, e.key())

@@ -34,8 +34,6 @@ type activeTask struct {
 	// sealed has the positions of the inputs at the last seal.
 	sealed   map[string]int64
 	upstream upstream
-	// hasFenced is true once the task may commit waiting records.
-	hasFenced bool
 	// jumps are for the next batch.
 	jumps []error
 	// inFlight is the batch that the committer has. Its result arrives in outcome.
@@ -83,7 +81,7 @@ func (a *activeTask) open(ctx context.Context, offsets map[string]int64, streamT
 			return err
 		}
 		a.inputs = append(a.inputs, &input{Input: in, index: i, subscription: subscription, next: offsets[in.Topic],
-			resumed: a.committed.mark.waiting(s.layout.topics[in.Topic]), held: s.layout.rollback.held})
+			resumed: a.committed.mark.waiting(s.layout.topics[in.Topic])})
 	}
 	a.openMerger()
 	a.openOutlets()

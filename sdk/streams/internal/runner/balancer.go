@@ -34,7 +34,7 @@ type report struct {
 	Warmup     []int         `json:"warmup"`
 	Generation int32         `json:"generation"`
 	Standbys   int           `json:"standbys"`
-	// Sorts is true if the layout has a sorted input, which proves a release after 0.3.0.
+	// Sorts is true if the layout has a sorted input. A copy of 0.7.0 reads it.
 	Sorts bool `json:"sorts,omitempty"`
 }
 
@@ -68,8 +68,8 @@ func (balancer) IsCooperative() bool { return false }
 func (b balancer) JoinGroupMetadata(topics []string, _ map[string][]int32, _ int32) []byte {
 	s, r := b.m.session, b.m.report()
 	r.Standbys = s.config.Standbys
-	r.Sorts = sorts(s.plan)
 	for _, part := range s.plan.Parts {
+		r.Sorts = r.Sorts || slices.ContainsFunc(part.Inputs, func(in *graph.Input) bool { return in.Sorted })
 		r.Parts = append(r.Parts, s.layout.reportPart(part))
 	}
 	metadata := kmsg.NewConsumerMemberMetadata()

@@ -122,7 +122,6 @@ func (c *claims) claim(ctx context.Context) error {
 			unproven = append(unproven, e)
 		}
 		e.Unused = was.Unused && c.exists(e.Topic)
-		e.Fenced = was.Fenced
 		if e != was {
 			changed = append(changed, e)
 		}
@@ -243,11 +242,6 @@ func (c *claims) finish(ctx context.Context, l *layout) error {
 	if err := c.checkSettings(ctx, c.plan.Claims()...); err != nil {
 		return err
 	}
-	guard, err := newRollbackGuard(ctx, c, l)
-	if err != nil {
-		return err
-	}
-	l.rollback = guard
 	return c.recordVersion(ctx)
 }
 
@@ -271,9 +265,6 @@ func (c *claims) recordVersion(ctx context.Context) error {
 		}
 		e.Unused = !used
 		changed = append(changed, e)
-	}
-	if _, known := c.manifest.Find(manifest.Predecessor, ""); !known {
-		changed = append(changed, manifest.Entry{Type: manifest.Predecessor, Kind: c.manifest.Predecessor()})
 	}
 	if _, known := c.manifest.Find(manifest.Version, c.plan.Version()); !known {
 		changed = append(changed, manifest.Entry{Type: manifest.Version, Name: c.plan.Version()})

@@ -25,8 +25,6 @@ const (
 	unorderedWriter task.Disorder = "%s is written by a stream application that counts or joins records as they arrive: set Config.Ordered there"
 	stoppedWriter   task.Disorder = "%s is written by a stream application that has input left and does not run, and is read without " +
 		"waiting for it: start that application, or reset it if it is gone for good"
-	heldOrder task.Disorder = "records of %s do not wait for their turn while release 0.3.0 may return: " +
-		"stop the application's older copies, and finish the cluster's upgrade"
 )
 
 // Disorders has what a copy has noticed of results that depend on when their records are read. Any

@@ -26,8 +26,6 @@ type input struct {
 	next    int64
 	// resumed has the records that were waiting at the task's start.
 	resumed waiting
-	// held is true if stamps are ignored, so that no record passes another. See rollbackGuard.
-	held bool
 	// jumped is a delivery that goes back in the log. It waits until the queues are empty.
 	jumped *link.Delivery
 	// writers are those that looks follow. trail has the looks whose ends are not fetched yet.
@@ -179,10 +177,7 @@ func (a *activeTask) shelve(in *input) error {
 func (a *activeTask) distribute(in *input, records []*kgo.Record) {
 	for len(records) > 0 {
 		w, count, done := task.Writer{}, len(records), false
-		if in.held && len(in.writers) > 1 {
-			a.session.noteDisorder(heldOrder, in.Topic)
-		}
-		if (in.Sorted && !in.held) || in.resumed.read > 0 {
+		if in.Sorted || in.resumed.read > 0 {
 			w, _ = a.task.StampOf(in.index, records[0])
 			done = in.resumed.processed(w, records[0].Offset)
 			if end := slices.IndexFunc(records[1:], func(r *kgo.Record) bool {
@@ -232,8 +227,7 @@ func (in *input) position() int64 {
 
 // snapshot returns the records that wait. Its read is the position if no later record is processed.
 func (in *input) snapshot() waiting {
-	inLogOrder := len(in.queues) <= 1 || (in.held && in.resumed.read == 0)
-	if inLogOrder && in.position() >= in.resumed.read {
+	if len(in.queues) <= 1 && in.position() >= in.resumed.read {
 		return waiting{read: in.position()}
 	}
 	w := waiting{read: max(in.next, in.resumed.read), heads: map[task.Writer]int64{}}

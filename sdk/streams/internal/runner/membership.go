@@ -139,9 +139,6 @@ func (m *membership) accept(a assignment) {
 	if a.Session != m.self.Session || same && m.void {
 		m.kafka.ForceRebalance()
 	}
-	if a.Session != m.self.Session && m.session.layout.rollback.held {
-		a.Layout = "" // no tasks until that rebalance shows whether the older copies are alive
-	}
 	if a.Layout == m.self.Layout {
 		defer m.trouble.set(nil)
 	} else if a.Session == m.self.Session {

@@ -33,13 +33,6 @@ func (a *activeTask) seal() {
 			a.interrupt()
 		}}
 	a.jumps = nil
-	if len(waiting) > 0 && !a.hasFenced {
-		if err := a.session.layout.rollback.fence(a.session.alive); err != nil {
-			a.inFlight.done(err)
-			return
-		}
-		a.hasFenced = true
-	}
 	a.session.committer.submit(a.inFlight)
 }
 

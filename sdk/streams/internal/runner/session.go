@@ -112,9 +112,6 @@ func runSession(ctx context.Context, r *Runner, l *layout) error {
 	loops.Wait()
 	r.session.Store(nil)
 	s.group.leave()
-	if ctx.Err() != nil {
-		l.rollback.unfence(alive)
-	}
 	for _, feed := range s.feeds {
 		feed.Close()
 	}
@@ -143,8 +140,6 @@ func (s *session) watchTopics(ctx context.Context) {
 	for delay.For(ctx, checkInterval) {
 		if _, change := s.topicsAreUnchanged(ctx, s.layout); change != nil {
 			s.end(change)
-		} else if hasEnded, _ := s.layout.rollback.holdHasEnded(ctx); hasEnded { // it asks again
-			s.end(errHoldEnded)
 		}
 	}
 }
@@ -155,12 +150,7 @@ func (s *session) followAssignments(ctx context.Context) {
 	for {
 		select {
 		case <-s.group.assigned:
-			roles := s.group.roles() // they must not be newer than the confirmation
-			if err := s.layout.rollback.confirmHold(ctx); err != nil {
-				s.end(err)
-				return
-			}
-			s.setWorkers(ctx, roles)
+			s.setWorkers(ctx, s.group.roles())
 		case <-ticker.C:
 			s.removeUnused()
 		case <-ctx.Done():

@@ -29,8 +29,7 @@ type layout struct {
 	// fingerprint is equal for copies that have the same tasks with the same topics.
 	fingerprint string
 	// unread has the repartition topics of other versions of the topology.
-	unread   []string
-	rollback *rollbackGuard
+	unread []string
 }
 
 // prepareTopics checks the user's topics and creates the internal ones. It waits during an outage.
@@ -213,7 +212,7 @@ func (r *Runner) newLayout(topics map[string]link.Topic, partitions map[*graph.P
 		fmt.Fprintln(hash, part.Name)
 		for _, in := range part.Inputs {
 			fmt.Fprintln(hash, topics[in.Topic])
-			if in.Sorted { // a copy of 0.3.0 would process records again that have passed waiting ones
+			if in.Sorted { // a copy that does not sort would process passed records again
 				fmt.Fprintln(hash, "sorted")
 			}
 		}
