@@ -68,18 +68,6 @@ func newDefaults(ctx context.Context, env *task.Environment) (plan.Defaults, err
 	return plan.DefaultsAt(featureLevel), err
 }
 
-// checkHold refuses a change to behavior=java, which no worker could continue after a rollback.
-func checkHold(ctx context.Context, env *task.Environment, settings, stored map[string]string) error {
-	if !plan.AsksForJava(settings) || plan.AsksForJava(stored) || plan.IsMarked(stored) {
-		return nil
-	}
-	if defaults, err := newDefaults(ctx, env); defaults.IsAfter03() {
-		return err
-	}
-	return Problems{{Setting: "behavior",
-		Message: "java needs feature level 4: upgrade all nodes, and run 'troupe cluster upgrade'"}}
-}
-
 // keptEdition returns the records by which a name keeps its edition without its present settings
 // and offsets.
 func keptEdition(ctx context.Context, env *task.Environment, name string, c *state.Connector) ([]*kgo.Record, error) {

@@ -12,7 +12,6 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
-	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
 const (
@@ -22,10 +21,10 @@ const (
 
 var vendorFile = []string{"connector.class=com.vendor.Numbers", "count=0", "topic=t"}
 
-func startWithVendor(t *testing.T, broker ...embed.Option) *connecttest.Cluster {
+func startWithVendor(t *testing.T) *connecttest.Cluster {
 	source := *counterSource
 	source.Java = []connect.JavaClass{{Name: "com.vendor.Numbers"}}
-	return connecttest.StartWith(t, worker.Options{Connectors: []*connect.Connector{&source}}, broker...)
+	return connecttest.StartWith(t, worker.Options{Connectors: []*connect.Connector{&source}})
 }
 
 func requireBehavior(t *testing.T, w *worker.Worker, name, want string) {
@@ -67,20 +66,4 @@ func TestANameKeepsItsBehavior(t *testing.T) {
 			t.Errorf("%s gives %q", setting, got)
 		}
 	}
-}
-
-func TestAHeldLevelHoldsTheBehavior(t *testing.T) {
-	t.Parallel()
-	c := startWithVendor(t, embed.Set("feature.level.hold", "3"))
-	requireBehavior(t, c.Worker, "in", oldBehavior)
-	_, _, err := c.Worker.Put(t.Context(), "java", connecttest.Settings(append(vendorFile, "behavior=java")...))
-	if !strings.Contains(fmt.Sprint(err), "feature level 4") {
-		t.Errorf("behavior=java gives %v", err)
-	}
-	for _, r := range c.Broker.ReadAll("troupe-connect-configs") {
-		if strings.Contains(string(r.Value), "java") {
-			t.Errorf("release 0.3.0 would refuse %s", r.Value)
-		}
-	}
-	requireBehavior(t, startWithVendor(t, embed.Set("feature.level.hold", "4")).Worker, "in", newBehavior)
 }

@@ -197,9 +197,6 @@ func (w *Worker) prepare(ctx context.Context, settings, stored map[string]string
 	_ map[string]string, _ plan.Defaults, err error,
 ) {
 	settings, err = w.env.Catalog.Unhide(settings, stored)
-	if err == nil {
-		err = checkHold(ctx, w.env, settings, stored)
-	}
 	if err != nil {
 		return nil, plan.Defaults{}, err
 	}

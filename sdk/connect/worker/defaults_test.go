@@ -5,7 +5,6 @@ package worker_test
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -15,7 +14,6 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
-	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
 // extracting returns the settings of a sink that writes one field of plain JSON to a file.
@@ -25,8 +23,8 @@ func extracting(file, class string, more ...string) []string {
 		"transforms.x.type=" + class, "transforms.x.field=a"}, more...)
 }
 
-func startWithAMissingField(t *testing.T, broker ...embed.Option) (c *connecttest.Cluster, dir string) {
-	c = connecttest.StartWith(t, worker.Options{Connectors: []*connect.Connector{files.Sink()}}, broker...)
+func startWithAMissingField(t *testing.T) (c *connecttest.Cluster, dir string) {
+	c = connecttest.StartWith(t, worker.Options{Connectors: []*connect.Connector{files.Sink()}})
 	c.Broker.CreateTopic("in", 1)
 	c.Broker.Write("in", kgo.StringRecord(`{"a":null}`), kgo.StringRecord(`{"b":1}`), kgo.StringRecord(`{"a":"last"}`))
 	return c, c.Dir
@@ -65,16 +63,4 @@ func TestANameOfAnEarlierReleaseGetsNoSafeDefaults(t *testing.T) {
 	file := filepath.Join(dir, "old")
 	c.Put("old", extracting(file, "ExtractField$Value")...)
 	awaitLastLine(c, file)
-}
-
-func TestAHeldLevelStoresNoDefaults(t *testing.T) {
-	t.Parallel()
-	c, dir := startWithAMissingField(t, embed.Set("feature.level.hold", "6"))
-	file := filepath.Join(dir, "held")
-	c.Put("held", extracting(file, "ExtractField$Value")...)
-	awaitLastLine(c, file)
-	isDefaults := func(r *kgo.Record) bool { return strings.Contains(string(r.Key), "defaults") }
-	if slices.ContainsFunc(c.Broker.ReadAll("troupe-connect-offsets"), isDefaults) {
-		t.Error("the offsets have a record of level 7")
-	}
 }

@@ -14,11 +14,10 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
-	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
 // startWithGaps runs a source whose default has changed. await checks the next task's value.
-func startWithGaps(t *testing.T, broker ...embed.Option) (c *connecttest.Cluster, await func(name, want string)) {
+func startWithGaps(t *testing.T) (c *connecttest.Cluster, await func(name, want string)) {
 	const gaps = "snapshot.after.gaps"
 	source, opened := *counterSource, make(chan [2]string, 100)
 	source.Java = []connect.JavaClass{{Name: "com.vendor.Numbers", Defaults: map[string]string{gaps: "false"},
@@ -27,7 +26,7 @@ func startWithGaps(t *testing.T, broker ...embed.Option) (c *connecttest.Cluster
 		opened <- [2]string{task.Name, task.Config.Text(gaps)}
 		return counterSource.OpenSource(ctx, task)
 	}
-	c = connecttest.StartWith(t, worker.Options{Connectors: []*connect.Connector{&source}}, broker...)
+	c = connecttest.StartWith(t, worker.Options{Connectors: []*connect.Connector{&source}})
 	return c, func(name, want string) {
 		t.Helper()
 		select {
@@ -59,14 +58,5 @@ func TestAnInferredEditionOutlastsItsOffsets(t *testing.T) {
 		must(t, c.Worker.Purge(t.Context(), old.name))
 		c.Put(old.name, vendorFile...)
 		await(old.name, old.want)
-	}
-}
-
-func TestANewConnectorHasTheEditionOfTheLevel(t *testing.T) {
-	t.Parallel()
-	for level, want := range map[string]string{"4": "true", "5": "false"} {
-		c, await := startWithGaps(t, embed.Set("feature.level.hold", level))
-		c.Put("in", vendorFile...)
-		await("in", want)
 	}
 }

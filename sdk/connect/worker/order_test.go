@@ -3,7 +3,6 @@
 package worker_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -20,7 +19,6 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
-	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
 // keyedStore keeps the last number of each key, and fails the test if a number is out of turn.
@@ -72,7 +70,7 @@ func (k keyedSink) Put(ctx context.Context, records []connect.Record) error {
 	return nil
 }
 
-func startKeyedStore(t *testing.T, partitions int, broker ...embed.Option) *keyedStore {
+func startKeyedStore(t *testing.T, partitions int) *keyedStore {
 	t.Parallel()
 	s := &keyedStore{t: t, partitions: partitions, numbers: map[any]int{}, offsets: map[connect.Partition]int64{},
 		writers: map[int]bool{}}
@@ -86,7 +84,7 @@ func startKeyedStore(t *testing.T, partitions int, broker ...embed.Option) *keye
 		return keyedSink{store: s, task: task}, nil
 	}
 	s.Cluster = connecttest.StartWith(t,
-		worker.Options{Connectors: []*connect.Connector{{Class: "Keyed", OpenSink: open}}}, broker...)
+		worker.Options{Connectors: []*connect.Connector{{Class: "Keyed", OpenSink: open}}})
 	s.Broker.CreateTopic("t", partitions)
 	return s
 }
@@ -183,18 +181,13 @@ func TestASinkOfEdition05KeepsItsTasks(t *testing.T) {
 }
 
 func TestASinkOfEdition05WaitsForNoOtherPartition(t *testing.T) {
-	s := startKeyedStore(t, 2, embed.Set("feature.level.hold", "5"))
+	s := startKeyedStore(t, 2)
 	open := s.producer(kgo.TransactionalID("open"), kgo.TransactionTimeout(5*time.Minute))
 	must(t, open.BeginTransaction())
 	must(t, open.ProduceSync(t.Context(), kgo.KeyStringRecord("open", "1")).FirstErr())
 	s.write(1)
-	s.run()
+	s.run("troupe.edition=0.5")
 	s.await(storedKeys/2, 1)
-	for _, r := range s.Broker.ReadAll("troupe-connect-offsets") {
-		if bytes.Contains(r.Value, []byte("order")) || bytes.Contains(r.Value, []byte("0.6")) {
-			t.Fatalf("a held level stores %s", r.Value)
-		}
-	}
 }
 
 func TestOldKeysOfAGrownCompactedTopicStopASink(t *testing.T) {

@@ -10,8 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
-	"github.com/troupe-broker/troupe/sdk/connect/worker"
-	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
 func alterProtection(t *testing.T, admin *kadm.Client, topic string, op kadm.IncrementalOp) {
@@ -44,13 +42,5 @@ func TestAWorkerProtectsTopicsWithoutAValueOfTheirOwn(t *testing.T) {
 	c.AddWorker("next").Close()
 	deleteProtected(t, c, "troupe-connect-offsets")
 	_, err := admin.DeleteTopic(t.Context(), "troupe-connect-configs")
-	must(t, err)
-}
-
-func TestAWorkerStartsWhereTopicsCannotBeProtected(t *testing.T) {
-	t.Parallel()
-	c := connecttest.StartWith(t, worker.Options{}, embed.Set("feature.level.hold", "4"))
-	c.Worker.Close()
-	_, err := kadm.NewClient(c.Broker.NewClient()).DeleteTopic(t.Context(), "troupe-connect-configs")
 	must(t, err)
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/apps/connect/shared/foreground"
-	"github.com/troupe-broker/troupe/internal/client/level"
 )
 
 // followUnnamed refuses a connector whose file has no name and was renamed, since it would start
@@ -29,11 +28,6 @@ func (f *Foreground) followUnnamed(ctx context.Context, settings map[string]stri
 		return nil, Problems{{Setting: "name", Message: fmt.Sprintf("it is missing, and a file with these settings has "+
 			"run as %.200s: add name=%.200s to continue at its offsets, or name=%.200s to start without them",
 			last, last, name)}}
-	}
-	ctx, cancel := context.WithTimeout(ctx, levelTimeout)
-	defer cancel()
-	if isHeld, err := level.IsBelow(ctx, f.env.Cluster.Kafka, level.Release060+1); isHeld || err != nil {
-		return nil, err
 	}
 	return []*kgo.Record{offsets.LastNameRecord(content, name)}, nil
 }

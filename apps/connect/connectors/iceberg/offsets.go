@@ -20,7 +20,7 @@ const (
 	// writerProperty has the name of the only connector that may write a table in a directory.
 	writerProperty = "troupe.writer"
 
-	// Longer offsets than summaryBytesMax are in the header of the manifest list, from level 6 on.
+	// Longer offsets than summaryBytesMax are in the header of the manifest list.
 	// The summary then has inHeader. Every version of the metadata repeats all summaries.
 	summaryBytesMax = 512
 	inHeader        = "in the manifest list"
@@ -112,11 +112,11 @@ func (o offsets) foundRows() bool {
 }
 
 // addTo stores the offsets with a commit.
-func (o offsets) addTo(c *table.Change, key string, mayUseHeader bool) {
+func (o offsets) addTo(c *table.Change, key string) {
 	encoded, _ := json.Marshal(o)
 	c.Properties = map[string]string{key: string(encoded)}
 	c.Summary = maps.Clone(c.Properties)
-	if len(encoded) > summaryBytesMax && mayUseHeader {
+	if len(encoded) > summaryBytesMax {
 		c.ListHeader = c.Summary
 		c.Summary = map[string]string{key: inHeader}
 	}

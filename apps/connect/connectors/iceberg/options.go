@@ -38,9 +38,6 @@ type options struct {
 	// movesRows deletes a key from the tables of other routes, and reportsShared only looks for it.
 	movesRows, reportsShared bool
 
-	// isHeld is set if a task of release 0.5.0 may still write the tables.
-	isHeld bool
-
 	creates, evolves, readsEvents bool
 	// upserts and truncates are "true", "false", or empty if the records decide.
 	upserts, truncates string

@@ -10,7 +10,6 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
-	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
 func awaitDetail(c *connecttest.Cluster, connector, name, part string) {
@@ -68,13 +67,12 @@ func testRequestsOfACommit(f *fixture) {
 
 // testEdition05 has two connectors that append one topic, with a date for a string column.
 func testEdition05(f *fixture) {
-	c := connecttest.StartWith(f.T, worker.Options{Connectors: []*connect.Connector{Connector()}},
-		embed.Set("feature.level.hold", "5"))
+	c := connecttest.StartWith(f.T, worker.Options{Connectors: []*connect.Connector{Connector()}})
 	c.Broker.CreateTopic("t", 1)
 	f.ice.Create(f.T, f.table, `{"type":"struct","fields":[{"id":1,"name":"d","type":"string","required":false}]}`,
 		"", nil)
 	produce(c, typed(`{"field":"d","type":`+logical("int32", "Date")+"}", `"d":1`))
-	given := f.settings("connector.class=IcebergSink", "topics=t", soon)
+	given := f.settings("connector.class=IcebergSink", "topics=t", "troupe.edition=0.5", soon)
 	c.Put("sink", given...)
 	f.await(c, `{"d":"1"}`)
 	c.Put("second", append(given, "string.format=logical")...)

@@ -174,11 +174,6 @@ func testOffsetsOfManyPartitions(f *fixture) {
 	if grown > 2000 {
 		f.Fail()
 	}
-	d.sink.session.options.isHeld = true
-	d.write(numbered(101)...)
-	if f.metadata().Head(spec.MainBranch).Summary[d.sink.targets[f.table].offsetsKey()] == inHeader {
-		f.Error("a held level has the new format")
-	}
 	d.setMain(first)
 	f.wantAll(want...)
 	if next := f.open().next; next != 1 {

@@ -10,7 +10,6 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/connectors/iceberg/catalog"
 	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/delay"
-	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -40,7 +39,6 @@ func newSession(ctx context.Context, t *connect.SinkTask) (*session, error) {
 	if err := cmp.Or(err, o.checkTopics(t.Partitions)); err != nil {
 		return nil, err
 	}
-	o.isHeld = !t.HasLevel(level.Release050 + 1)
 	s := &session{task: t, options: o, places: places{}, workers: workersOf(t), run: rand.Text()[:10],
 		status: status{task: t}, names: map[string]string{}, buffer: newBuffer(ctx, t.Config)}
 	if o.behavior.dropsUnknownFields && !o.evolves {

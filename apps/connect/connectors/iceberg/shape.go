@@ -200,7 +200,7 @@ func (s *shape) define(c *change, later []connect.Record, partitioning string) (
 	s.rules.Keys = keys
 	s.borrowFields(c, later, partitioning)
 	d.Properties = map[string]string{}
-	if !s.rules.CoercesValues && !s.options.isHeld {
+	if !s.rules.CoercesValues {
 		d.Properties[inferredProperty] = "true"
 	}
 	if s.options.config.Bool(maintainSetting) {

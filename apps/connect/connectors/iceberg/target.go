@@ -248,7 +248,7 @@ func (t *target) tryCommit(ctx context.Context) error {
 	if !all.hasRows && len(all.others) > 0 {
 		next.EmptyMS = next.TimeMS
 	}
-	next.addTo(&c, t.offsetsKey(), !s.options.isHeld)
+	next.addTo(&c, t.offsetsKey())
 	c.Properties[originProperty] = t.origin()
 	if s.catalog.IsDirectory() {
 		c.Properties[writerProperty] = s.task.Name

@@ -69,7 +69,7 @@ func (t *SyncedTable) TakesEvents() bool {
 func NewSync(task *connect.SourceTask, e *Events, product tablesync.Product) (*Sync, error) {
 	s := &Sync{task: task, events: e, product: product, tables: map[string]*SyncedTable{},
 		changed: map[*SyncedTable]bool{}, format: chooseFormat(task, product)}
-	if err := cmp.Or(tablesync.CheckLevel(&task.Task), s.load()); err != nil {
+	if err := s.load(); err != nil {
 		return nil, err
 	}
 	e.sync = s
@@ -162,7 +162,6 @@ func (s *Sync) Due() (due []*SyncedTable) {
 // Begin begins a generation. The source then adds every row, and every change from here on.
 func (s *Sync) Begin(t *SyncedTable, shape *tablesync.Shape, rows int64) {
 	s.number()
-	s.holdBack(shape)
 	t.pace.beganAt = time.Now()
 	t.Position = tablesync.Position{Generation: max(time.Now().UnixMilli(), t.Generation+1, t.Floor+1)}
 	t.Phase = tablestatus.Reading
@@ -193,7 +192,6 @@ func (s *Sync) Migrate(t *SyncedTable, shape *tablesync.Shape, changes []Change)
 	if !t.TakesEvents() {
 		return
 	}
-	s.holdBack(shape)
 	m := Migration{Table: t.Name.String(), Changes: slices.Concat(changes, compareShapes(t.Shape, shape))}
 	if cause := m.Harm(); cause != "" {
 		s.Outdate(t, cause)
@@ -209,13 +207,6 @@ func (s *Sync) Migrate(t *SyncedTable, shape *tablesync.Shape, changes []Change)
 	t.Shape = shape
 	t.shapeJSON = nil
 	s.mark(t, tablesync.Marker{Kind: tablesync.Reshape, Shape: shape})
-}
-
-// holdBack takes the declared types out of a shape while the cluster may return to release 0.6.0.
-func (s *Sync) holdBack(shape *tablesync.Shape) {
-	for i := 0; i < len(shape.Columns) && !s.task.HasLevel(tablesync.TypesLevel); i++ {
-		shape.Columns[i].Declared = nil
-	}
 }
 
 // Remember stores the source's own values with a table.

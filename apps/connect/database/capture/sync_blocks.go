@@ -44,11 +44,10 @@ func newPacking(t *Table, shape *tablesync.Shape, hasTexts bool) *packing {
 	return p
 }
 
-// chooseFormat returns the format of this run. A cluster that may return to release 0.6.0 gets
-// events.
+// chooseFormat returns the format of this run.
 func chooseFormat(task *connect.SourceTask, product tablesync.Product) string {
 	switch format := task.Config.Text(tablesync.FormatSetting); {
-	case format == "", !task.HasLevel(tablesync.BlockLevel):
+	case format == "":
 		return tablesync.Events
 	case format == tablesync.Texts && product != tablesync.Postgres:
 		return tablesync.Blocks

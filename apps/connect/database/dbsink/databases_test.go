@@ -35,7 +35,6 @@ type database struct {
 	// group and name identify the next task's connector. Both are random if they are empty.
 	group, name string
 	checkpoint  connect.Checkpoint
-	level       int
 }
 
 func TestPostgres(t *testing.T) {
@@ -94,7 +93,7 @@ func runSuite(t *testing.T, db database) {
 		"keys": testInexactKeys, "hours": testKeysInARepeatedHour, "arrays": testInexactArrays,
 		"floats": testRetypedFloats, "keptFloats": testKeptFloats, "texts": testRetypedToText,
 		"advice": testAdviceKeepsRows, "edition": testEdition05, "renamed": testRenamedSink,
-		"refilled": testNewNameForAnEmptiedTable, "unnoted": testRenamedAtAHeldLevel, "swapped": testSwappedTable,
+		"refilled": testNewNameForAnEmptiedTable, "swapped": testSwappedTable,
 		"ordered": testOrderIsAskedOnce, "bytes": testRetypedBytes,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -157,7 +156,7 @@ func (db database) open(topic string, settings ...string) *task {
 	accept := func(context.Context, connect.Checkpoints) error { return nil }
 	sink, err := connector.OpenSink(db.Context(), &connect.SinkTask{
 		Task: connect.Task{Group: cmp.Or(db.group, rand.Text()), Name: cmp.Or(db.name, rand.Text()),
-			FeatureLevel: db.level, Config: config, Log: slog.New(slog.DiscardHandler),
+			Config: config, Log: slog.New(slog.DiscardHandler),
 			Report: func(name, value string) { k.status[name] = value }},
 		Checkpoints: connect.Checkpoints{k.from: db.checkpoint}, Partitions: map[string]int32{topic: 1},
 		Commit: accept, Rewind: accept, OffsetsGroup: "g",

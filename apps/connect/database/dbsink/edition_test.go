@@ -14,7 +14,6 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
-	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
 // testEdition05 merges two topics into a user's table, with doubles for a float column. In MySQL it
@@ -27,8 +26,7 @@ func testEdition05(db database) {
 		`"payload":{"op":"c","source":{"db":"shop"},"after":{"id":%d,"v":19.99,"w":"2024-01-03"}}}`
 	db.create("float4, w " + db.either("date", "datetime"))
 	connector := dbsink.Connector(postgressink.Dialect(), mysqlsink.Dialect())
-	c := connecttest.StartWith(db.T, worker.Options{Connectors: []*connect.Connector{connector}},
-		embed.Set("feature.level.hold", "5"))
+	c := connecttest.StartWith(db.T, worker.Options{Connectors: []*connect.Connector{connector}})
 	table := db.either("public.t", "shop.t")
 	for id, topic := range []string{"eu." + table, "us." + table} {
 		c.Broker.Write(topic, kgo.StringRecord(fmt.Sprintf(change, id)))
@@ -36,7 +34,7 @@ func testEdition05(db database) {
 	settings := slices.Concat(db.settings, []string{"connector.class=" + db.either("PostgresSink", "MySqlSink"),
 		"topics.regex=(eu|us).*", evolves, "pk.mode=record_value", "pk.fields=id",
 		"value.converter=JsonConverter", "value.converter.schemas.enable=true"})
-	c.Put("old", settings...)
+	c.Put("old", append(settings, "troupe.edition=0.5")...)
 	c.Await("two rounded values", func() bool {
 		return slices.ContainsFunc(c.Status("old").Tasks, func(s worker.TaskStatus) bool {
 			if s.Error != "" {

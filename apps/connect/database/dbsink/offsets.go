@@ -56,7 +56,7 @@ type OffsetRow struct {
 
 // lastRecord is the form of that column: next_offset, and the checksum of the record before it.
 // A worker that does not know the column leaves a value whose offset differs.
-// From feature level 6 on, a [trail] follows.
+// A [trail] can follow.
 const lastRecord = "%d:%x"
 
 func (r OffsetRow) partition() connect.Partition {

@@ -24,10 +24,10 @@ type KeyBuilder interface {
 	BuildKey(ctx context.Context, t *Table, key []string) error
 }
 
-// defersKey decides for a new generation. Release 0.6.0 could not continue it.
+// defersKey decides for a new generation.
 func (c *syncCopy) defersKey(state tablesync.State) bool {
 	_, isBuilder := c.target.sql.(KeyBuilder)
-	return isBuilder && state.ExpectedRows >= lateKeyRowsMin && c.target.task.HasLevel(tablesync.BlockLevel)
+	return isBuilder && state.ExpectedRows >= lateKeyRowsMin
 }
 
 // lacksKey takes the table with the stored generation.

@@ -30,12 +30,10 @@ type TypeProvider interface {
 	ProvideType(ctx context.Context, c *tablesync.Column) (sql, lack string, err error)
 }
 
-func (c *syncCopy) hasTypesLevel() bool { return c.target.task.HasLevel(tablesync.TypesLevel) }
-
 // mayKeepTypes reports whether the copy can have the source's types.
 func (c *syncCopy) mayKeepTypes() bool {
 	_, isProvider := c.target.sql.(TypeProvider)
-	return isProvider && c.product == tablesync.Postgres && c.hasTypesLevel()
+	return isProvider && c.product == tablesync.Postgres
 }
 
 // hasOtherTypes reports whether the user has asked for other types than the copy has.
@@ -114,7 +112,7 @@ func (s *syncTarget) textType(c tablesync.Column, shape *tablesync.Shape) string
 func (c *syncCopy) fallsBackToBytes(column *tablesync.Column, shape *tablesync.Shape) bool {
 	s, plain := c.target, *column
 	plain.AsText = false
-	return s.options.dialect.RefusesNUL && c.product == tablesync.MySQL && c.hasTypesLevel() &&
+	return s.options.dialect.RefusesNUL && c.product == tablesync.MySQL &&
 		column.Schema.Type == connect.TypeString && s.sql.ColumnType(&plain, shape) == s.textType(plain, shape)
 }
 

@@ -15,7 +15,6 @@ import (
 )
 
 const (
-	trailLevel = 6
 	// admitInterval is the least time between two checks of a table.
 	admitInterval = time.Second
 
@@ -55,7 +54,7 @@ func trailIn(last string) trail {
 // trailText returns the end of a partition's last_record.
 func (o *offsets) trailText(p connect.Partition) string {
 	t, prefix := o.trails[p], claimed
-	if t.table == "" || !o.task.HasLevel(trailLevel) {
+	if t.table == "" {
 		return ""
 	}
 	if o.task.Config.Text("rename.check") == "false" {

@@ -60,13 +60,6 @@ func testNewNameForAnEmptiedTable(db database) {
 	db.want("SELECT id FROM t ORDER BY id", "0", "1")
 }
 
-func testRenamedAtAHeldLevel(db database) {
-	db.level = 5
-	db.fillLog()
-	db.want("SELECT last_record FROM troupe_connect_offsets WHERE lineage = '"+db.Name()+"'", "2:0")
-	db.named("new", 0, "").open("t").insert().wantDetail("repeated rows", `"old"`)
-}
-
 func testSwappedTable(db database) {
 	const tick = 1100 * time.Millisecond // MySQL's creation times have whole seconds
 	copyOf := func(table string) {

@@ -19,9 +19,6 @@ import (
 //
 // Each change takes one sequence number, and the block has the position of its last.
 
-// BlockLevel is the feature level of blocks.
-const BlockLevel = 7
-
 // BlockHeader has the number of changes in a block.
 const BlockHeader = "__troupe.sync.block"
 

@@ -1,8 +1,5 @@
 package tablesync
 
-// TypesLevel is the feature level of a column's declared and stored types.
-const TypesLevel = 7
-
 // TypeKind is how a type of PostgreSQL comes into a database.
 type TypeKind string
 

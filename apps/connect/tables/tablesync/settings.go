@@ -2,7 +2,6 @@ package tablesync
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -12,9 +11,6 @@ import (
 
 // SettingName turns the sync on.
 const SettingName = "table.sync"
-
-// level is the feature level of the markers, offsets and states.
-const level = 6
 
 // Setting returns the setting for a connector that can sync tables.
 func Setting() connect.Setting {
@@ -31,14 +27,6 @@ const Events, Blocks, Texts = "events", "blocks", "postgres-blocks"
 
 // IsOn reports whether a connector syncs tables.
 func IsOn(c connect.Config) bool { return c.Bool(SettingName) }
-
-// CheckLevel returns an error while the cluster may return to a release without the sync.
-func CheckLevel(t *connect.Task) error {
-	if t.HasLevel(level) {
-		return nil
-	}
-	return fmt.Errorf("%s needs feature level %d: finish the upgrade of the brokers", SettingName, level)
-}
 
 // Values that the sync needs, since any other would lose rows or change values.
 var (

@@ -37,9 +37,6 @@ func OpenSink(ctx context.Context, t *connect.SinkTask, target Target) (connect.
 
 // open asks the sources for their positions, since the last records of a topic may have expired.
 func (s *sink) open(ctx context.Context) error {
-	if err := CheckLevel(&s.task.Task); err != nil {
-		return err
-	}
 	probe := rand.Text()
 	s.requests = []Request{{Probe: probe}}
 	for p, c := range s.task.Checkpoints {

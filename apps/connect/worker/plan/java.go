@@ -64,9 +64,6 @@ func (c *Catalog) LacksMark(stored map[string]string) bool {
 	return stored != nil && !IsMarked(stored) && IsMarked(bare.Mark(stored))
 }
 
-// AsksForJava reports whether settings have behavior=java.
-func AsksForJava(settings map[string]string) bool { return followsJava(settings, false) }
-
 // DescribeBehavior explains what Java's class names mean in settings as they are stored, unless the
 // settings leave nothing to the edition. It also warns of an outbox that can lose events.
 func (c *Catalog) DescribeBehavior(stored map[string]string) string {
@@ -84,7 +81,7 @@ func outboxWarning(settings map[string]string) string {
 		return ""
 	}
 	condition := "with publication.autocreate.mode=filtered"
-	isOwn := class == "PostgresConnector" && !AsksForJava(settings)
+	isOwn := class == "PostgresConnector" && !followsJava(settings, false)
 	if isOwn && storedDefaults(settings)["publication.all.inserts"] != "" && settings["publication.all.inserts"] == "" {
 		condition += ", and no superuser at the first start"
 	}

@@ -23,8 +23,8 @@ import (
 //	{"tasks":"NAME"}                            a Generation
 //	{"edition":"NAME"}                          an Edition after 0.3, or 2 for "0.4 or 0.5"
 //	{"first_edition":"NAME"}                    1 for Edition03; the key above outranks it
-//	{"defaults":"NAME"}                         defaults of settings by their names, from level 7
-//	{"unnamed":"HASH"}                          the last name of a file without one, from level 7
+//	{"defaults":"NAME"}                         defaults of settings by their names
+//	{"unnamed":"HASH"}                          the last name of a file without one
 type Offsets struct {
 	cluster *Cluster
 	cancel  context.CancelFunc

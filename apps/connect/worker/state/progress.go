@@ -36,7 +36,7 @@ type Progress struct {
 	Epoch   *int32  `json:"epoch,omitempty"`
 	TopicID TopicID `json:"topic_id"`
 	// Cluster is the ID of the one that the sink has read, since a copy or a restore of a topic can
-	// keep its ID. It is empty below feature level 5.
+	// keep its ID. Older offsets lack it.
 	Cluster string `json:"cluster,omitempty"`
 	// Last is the last record that was read; zero before the first.
 	Last Last `json:"last,omitzero"`
@@ -46,7 +46,7 @@ type Progress struct {
 	// Skipped is zero if no unread record can have replaced one that the sink has not got.
 	Skipped Skipped `json:"skipped,omitzero"`
 	// Earlier are the places in the last topics that had this name, since those can be undeleted. It
-	// is empty below feature level 6.
+	// is empty in older offsets.
 	Earlier []Earlier `json:"earlier,omitempty"`
 }
 

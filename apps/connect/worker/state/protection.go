@@ -19,7 +19,7 @@ import (
 const protectTimeout = 2 * time.Second
 
 // createProtected creates a missing topic with deletion.protection, which needs no right to alter
-// it. Kafka and clusters below feature level 5 refuse the setting, and get the topic without it.
+// it. Kafka refuses the setting, and gets the topic without it.
 func (c *Cluster) createProtected(ctx context.Context, name string, spec sdk.TopicSpec) error {
 	protected := spec
 	protected.Settings = maps.Clone(spec.Settings)

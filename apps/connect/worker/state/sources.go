@@ -44,8 +44,8 @@ func pieceKey(position, field string, piece int) string {
 	return fmt.Sprintf(`%s%s,"partition":%s,"field":%s,"piece":%d}`, piecePrefix, parts[0], parts[1], name, piece)
 }
 
-// respelling turns the key that Go 1.26 encoded for text that is not UTF-8 into the key that Go 1.27
-// encodes. The first pair skips an escaped backslash.
+// respelling turns the key that Go 1.26 encoded for text that is not UTF-8 into the key of
+// Go 1.27. The first pair skips an escaped backslash.
 var respelling = strings.NewReplacer(`\\`, `\\`, `\ufffd`, "\ufffd")
 
 // currentKey returns the key under which a stored position is written now.

@@ -31,7 +31,7 @@ import (
 func openReceipts(u *run, hasOffsets bool) (*receipts, error) {
 	ctx, cancel := context.WithTimeout(u.ctx, state.TransactionTimeout)
 	defer cancel()
-	s := &receipts{run: u, isHeld: !u.task.HasLevel(clusterLevel), logs: map[connect.Partition]describedLog{}}
+	s := &receipts{run: u, logs: map[connect.Partition]describedLog{}}
 	stored, err := u.env.Offsets.Receipts(u.id.Connector)
 	if err != nil || len(stored) == 0 {
 		return s, err
@@ -61,7 +61,7 @@ func openReceipts(u *run, hasOffsets bool) (*receipts, error) {
 		// Each receipt has one writer, or an old one could replace a newer one.
 		if r.Task%u.connector.Tasks == u.id.Task {
 			r.Home = now
-			changes = append(changes, u.env.Offsets.ReceiptRecord(u.id.Connector, r, isVoid || s.isHeld))
+			changes = append(changes, u.env.Offsets.ReceiptRecord(u.id.Connector, r, isVoid))
 		}
 	}
 	if err := s.checkCovered(ctx, doubtful); err != nil || len(changes) == 0 {

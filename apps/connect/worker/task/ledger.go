@@ -62,9 +62,7 @@ func openLedger(ctx context.Context, u *run, topics layout) (*ledger, error) {
 		return nil, err
 	}
 	l := &ledger{run: u, topics: topics, spans: sinkSpans{}, places: map[connect.Partition]*place{}}
-	if l.task.HasLevel(clusterLevel) {
-		l.cluster = u.clusterID
-	}
+	l.cluster = u.clusterID
 	own := slices.DeleteFunc(offsets.Partitions(), u.isForeign)
 	hasRun := u.hasOpened || slices.ContainsFunc(own, func(p connect.Partition) bool {
 		stored, _ := offsets.Stored(p)
@@ -126,9 +124,6 @@ func (l *ledger) addPlace(p connect.Partition, log state.Log, v state.Verdict) e
 	}
 	at.isStored = at.isStored && at.progress.Cluster == l.cluster
 	at.progress.Cluster = l.cluster
-	if !l.task.HasLevel(undeleteLevel) {
-		at.progress.Earlier = nil
-	}
 	l.places[p] = at
 	return nil
 }

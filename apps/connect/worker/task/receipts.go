@@ -22,8 +22,6 @@ import (
 // receipts makes those of a source's task, and checks them when it starts.
 type receipts struct {
 	*run
-	// isHeld is set if the feature level allows none to be stored.
-	isHeld bool
 	// logs has the partitions that exist, of the topics that were described.
 	logs map[connect.Partition]describedLog
 }
@@ -41,9 +39,6 @@ func contentChecksum(r *kgo.Record) uint32 {
 // recordsFor returns the receipts for the records of a transaction, which the brokers must have
 // acknowledged. written has the newest first.
 func (s *receipts) recordsFor(ctx context.Context, written iter.Seq2[int, *kgo.Record]) ([]*kgo.Record, error) {
-	if s.isHeld {
-		return nil, nil
-	}
 	last := map[connect.Partition]*kgo.Record{}
 	for _, r := range written {
 		if p := (connect.Partition{Topic: r.Topic, Number: r.Partition}); last[p] == nil && r.Offset >= 0 {

@@ -16,13 +16,6 @@ import (
 // After a failover or a restore, the cluster or the topic has another ID, and new records get the
 // offsets of the lost ones. A sink then needs the offset at which the two logs part.
 
-const (
-	// clusterLevel is the feature level from which a task stores the ID of its cluster.
-	clusterLevel = 5
-	// undeleteLevel is the feature level from which it stores its places in earlier topics.
-	undeleteLevel = 6
-)
-
 // setbacks has the ends of the copies and the backups that have replaced a sink's logs.
 type setbacks struct {
 	cluster  string

@@ -18,7 +18,6 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/worker/state"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
-	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/client/polling"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -189,11 +188,6 @@ func (s *sinkRun) watchLayout(ctx context.Context, stop context.CancelCauseFunc)
 	for delay.For(ctx, s.topics.stretch(layoutInterval)) {
 		if now, err := loadLayout(ctx, s.env.Cluster, s.plan); err == nil && !maps.Equal(now, s.topics) {
 			stop(errReopen)
-		}
-		if !s.task.HasLevel(level.Release050 + 1) {
-			if now, _ := level.Of(ctx, s.env.Cluster.Kafka); int(now) > s.task.FeatureLevel {
-				stop(errReopen)
-			}
 		}
 		if !s.isOrdered && s.hasStoredOrder() {
 			stop(errReopen)

@@ -11,7 +11,6 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql"
 	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/schema"
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
-	"github.com/troupe-broker/troupe/apps/connect/tables/tablesync"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -60,7 +59,6 @@ func check(ctx context.Context, t *connect.Task) error {
 		return err
 	}
 	if o.syncsTables {
-		c.errs = append(c.errs, tablesync.CheckLevel(t))
 		c.hasSynced = t.FindPositions != nil && len(t.FindPositions("table_sync", syncVersion)[t.Name]) > 0
 	}
 	err = cmp.Or(db.ExecAll(ctx, "SET lock_wait_timeout = 1"), c.checkServer(ctx), c.checkTables(ctx))

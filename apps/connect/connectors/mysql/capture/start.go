@@ -25,9 +25,7 @@ func (s *source) start(ctx context.Context) (err error) {
 	if err := fromFields(s.task.Position(s.options.scopePartition()), &known); err != nil {
 		return err
 	}
-	const strictKeysLevel = 6 // a rollback would change the keys
-	isNew := stored == nil && s.task.HasLevel(strictKeysLevel)
-	s.tables.hasStrictKeys = (isNew || known.HasStrictKeys) && !s.options.behavior.acceptsNullableKeys
+	s.tables.hasStrictKeys = (stored == nil || known.HasStrictKeys) && !s.options.behavior.acceptsNullableKeys
 	switch {
 	case stored == nil && s.options.hasMode("recovery", "schema_only_recovery"):
 		return connect.Invalid("snapshot.mode", "recovery needs an offset: choose initial or no_data")
