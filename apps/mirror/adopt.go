@@ -46,8 +46,6 @@ func newAdopter(l *link) *adopter {
 type adoption struct {
 	// partitions are those here.
 	partitions []adoptedPartition
-	// canSpare is that of rejoin.Facts.
-	canSpare bool
 	// conflict is why the topic cannot become a copy, with the remedy.
 	conflict string
 }
@@ -66,15 +64,12 @@ func (a adoption) counts() (setAside, copiedAgain int64) {
 		setAside += max(p.End-max(p.Shared, p.Start), 0)
 		copiedAgain += max(p.Shared-max(p.Keep, p.Start), 0)
 	}
-	if !a.canSpare {
-		return setAside + copiedAgain, 0
-	}
 	return setAside, copiedAgain
 }
 
 // change returns the request for an adoption, given the one that would create the topic.
 func (a adoption) change(c message.MirrorTopicChange, local *image.Topic, isFailback bool) message.MirrorTopicChange {
-	c.Op = message.MirrorAdopt
+	c.Op = message.MirrorRejoin
 	c.ID = local.ID
 	c.Diverged = isFailback
 	for i, p := range a.partitions {
@@ -84,10 +79,7 @@ func (a adoption) change(c message.MirrorTopicChange, local *image.Topic, isFail
 		if p.tier.Version > 0 {
 			tail.AsideFrom = max(p.Shared, local.Partitions[i].Tier.End)
 		}
-		if a.canSpare {
-			c.Op = message.MirrorRejoin
-			c.Tails = append(c.Tails, tail)
-		}
+		c.Tails = append(c.Tails, tail)
 	}
 	return c
 }
@@ -118,7 +110,6 @@ func (d *adopter) compareExisting(ctx context.Context, t *topic, local *image.To
 	for _, f := range all {
 		plan := rejoin.Decide(f)
 		a.partitions = append(a.partitions, adoptedPartition{Log: f.Here, Plan: plan})
-		a.canSpare = f.CanSpare
 		hasTail = hasTail || f.Here.End > max(plan.Shared, f.Here.Start)
 		isRelated = isRelated || f.Takeover != nil || f.IsRecreated || f.Equal > f.Here.Start
 	}

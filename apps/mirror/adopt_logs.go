@@ -73,7 +73,7 @@ func (d *adopter) recordedFacts(ctx context.Context, t *topic, local *image.Topi
 	for i, p := range local.Partitions {
 		f := rejoin.Facts{IsFailback: d.link.Failback, Unclean: len(p.Unclean) > 0,
 			ReplacesValues: replacesValues(&settings), IsTiered: settings.Remote.Enabled || p.Tier.HasRecords(),
-			HasTransactions: img.Topic(message.TransactionStateTopic) != nil, CanSpare: img.Level() >= message.Level5}
+			HasTransactions: img.Topic(message.TransactionStateTopic) != nil}
 		f.IsRecreated = !isOurs && !takeover.SourceID.IsZero()
 		if p.Mirror != nil {
 			f.OwnEnd = p.Mirror.End

@@ -24,9 +24,6 @@ func (d *adopter) planTiers(a *adoption, t *image.Topic) (err error) {
 		switch {
 		case !tier.HasRecords() || tier.End <= p.Keep:
 			continue
-		case !a.canSpare:
-			a.conflict = reason + "which needs feature level 5. Finish the upgrade of this cluster"
-			return nil
 		case d.link.node.Store == nil:
 			a.conflict = fmt.Sprintf(reason+"and node %d has no %s. Set it there", d.link.node.ID, setting.RemoteURL)
 			return nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/client/tagged"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/internal/protocol"
@@ -34,6 +36,8 @@ type cluster struct {
 	// listsShares: groups includes the share groups. Members here move none, since a copy gives them
 	// no record.
 	listsShares bool
+	// lacksLevel is set for a source until it has reported a feature level that is high enough.
+	lacksLevel atomic.Bool
 }
 
 func clientOptions() []kgo.Opt {
@@ -52,6 +56,7 @@ func (n *Node) connect() *cluster {
 // connectSource returns a client whose describe fails if the properties are wrong.
 func (n *Node) connectSource(properties map[string]string, id string) *cluster {
 	c := &cluster{id: id}
+	c.lacksLevel.Store(true)
 	var options []kgo.Opt
 	options, c.err = n.sourceLogin(properties)
 	if c.err == nil {
@@ -122,6 +127,9 @@ func (c *cluster) describe(ctx context.Context, withRights bool, names ...string
 	if c.id != "" && l.cluster != c.id {
 		return nil, fmt.Errorf("its address leads to the cluster %s, and the mirror is of the cluster %s", l.cluster, c.id)
 	}
+	if err := c.checkLevel(ctx); err != nil {
+		return nil, err
+	}
 	_, l.isOutdated = protocol.Field(&r.UnknownTags, protocol.OutdatedTag)
 	for _, t := range r.Topics {
 		if t.Topic == nil || t.IsInternal {
@@ -136,6 +144,19 @@ func (c *cluster) describe(ctx context.Context, withRights bool, names ...string
 		l.topics[one.name] = one
 	}
 	return l, nil
+}
+
+// checkLevel refuses a source that is too old. After any other error, the next call asks again.
+func (c *cluster) checkLevel(ctx context.Context) error {
+	if !c.lacksLevel.Load() {
+		return nil
+	}
+	_, err := level.Of(ctx, c.kafka)
+	if errors.Is(err, level.ErrTooOld) {
+		return err
+	}
+	c.lacksLevel.Store(err != nil)
+	return nil
 }
 
 // partition names one by its topic's name, which is the same in both clusters.
@@ -212,7 +233,7 @@ func (c *cluster) offsets(ctx context.Context, of bound, partitions []partition)
 }
 
 // errNoMirroring is the error of a broker that does not know the steps of a mirror.
-var errNoMirroring = errors.New("the broker is not Troupe, or an older release")
+var errNoMirroring = errors.New("the broker is not Troupe")
 
 // step sends a query to a node. The reply has Leader also after a refusal.
 func step(ctx context.Context, to kmsg.Requestor, query mirroring.Query) (reply mirroring.Reply, err error) {

@@ -90,7 +90,7 @@ func (c *conductor) createTopics(ctx context.Context, plan *protocol.MirrorPlan)
 }
 
 func (d *definition) check(img *image.Image) error {
-	if err := d.checkUserOptions(img); err != nil {
+	if err := d.checkUserOptions(); err != nil {
 		return err
 	}
 	switch {

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
-// cutNotes are the exceptions to a stored cut. There are none below level 5.
+// cutNotes are the exceptions to a stored cut.
 //
 // They are the first element of the list in MirrorCut.Offsets, so they change together with the
 // cut. As an offset, that element is of no topic.

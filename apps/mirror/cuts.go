@@ -110,7 +110,7 @@ func (s *cutSync) poll(ctx context.Context) error {
 		}
 		s.leader = s.link.source.kafka
 	}
-	sent, query := time.Now(), &mirroring.CutQuery{TakesPartial: s.link.node.Image().Level() >= message.Level5}
+	sent, query := time.Now(), &mirroring.CutQuery{TakesPartial: true}
 	if s.known != nil {
 		query.Known = s.known.Time
 	}
@@ -159,7 +159,7 @@ func (s *cutSync) advance(ctx context.Context) error {
 	}
 	conflicts, _ := s.topics.lastProblems()
 	judge := cutJudge{link: s.link, img: img, m: m, conflicts: conflicts,
-		progress: s.link.readProgress(ctx, img, false), notes: s.notes(m), mayLeave: img.Level() >= message.Level5}
+		progress: s.link.readProgress(ctx, img, false), notes: s.notes(m)}
 	if cut := s.newest; cut != nil {
 		v := judge.decide(cut.Cut)
 		if v == lacksTopic {
@@ -207,8 +207,6 @@ type cutJudge struct {
 	conflicts map[string]conflict
 	progress  progress
 	notes     cutNotes
-	// mayLeave: the metadata can store that topics are behind.
-	mayLeave bool
 }
 
 // decide returns the worst verdict of a cut's topics.

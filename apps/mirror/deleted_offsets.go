@@ -50,7 +50,7 @@ func (d *offsetDeletions) noteEmpty(groups map[string]bool, here map[groupPartit
 
 // noteCopied adds groups to the mirror's CopiedGroups, for the next conductor.
 func (s *groupSync) noteCopied(ctx context.Context, groups map[string]bool) error {
-	if len(groups) == 0 || s.link.node.Image().Level() < message.Level5 {
+	if len(groups) == 0 {
 		return nil
 	}
 	return s.link.change(ctx, func(q *message.SetMirror) bool {
@@ -202,7 +202,7 @@ func (s *groupSync) deleteOffsets(ctx context.Context, groups []string, c groupC
 }
 
 // markedCopies returns the offsets of groups that a mirror has committed here, and adds errors to
-// failed. A coordinator of release 0.5 has no marks, and returns all offsets.
+// failed.
 func (l *link) markedCopies(ctx context.Context, groups []string, failed map[string]error) map[groupPartition]bool {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

@@ -58,10 +58,9 @@ func storedReports(m *message.Mirror) (all promotion.Reports) {
 	return all
 }
 
-// storeReport comes before the promotion, after which the loss cannot be estimated. It stores
-// nothing below Level6.
+// storeReport comes before the promotion, after which the loss cannot be estimated.
 func (f *failover) storeReport(ctx context.Context, r promotion.Report, known caveats) error {
-	if len(r.Topics) == 0 || f.link.node.Image().Level() < message.Level6 {
+	if len(r.Topics) == 0 {
 		return nil
 	}
 	r.Notes = slices.Concat(r.Notes, known.gaps.AfterFailover().Sentences())

@@ -19,9 +19,6 @@ func (d *definition) isLeftOut(t *image.Topic) bool { return t.IsMirrored() && !
 // setFilters changes a definition that is not in use yet, and returns the copies that it leaves
 // out.
 func (d *definition) setFilters(img *image.Image, f protocol.MirrorFilters) (leftOut []string, err error) {
-	if err := problemError(img.Require(message.Level5, "Changing the filters or users of a mirror")); err != nil {
-		return nil, err
-	}
 	if img.Mirror(d.name).State >= message.MirrorFailedOver {
 		return nil, fmt.Errorf("the mirror %s has ended: create another one", d.name)
 	}

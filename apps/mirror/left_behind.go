@@ -29,9 +29,6 @@ const (
 // leavesBehind reports whether a cut is committed without the topics that have not reached it.
 // While all topics lag, they wait for each other, which keeps transactions whole.
 func (j cutJudge) leavesBehind(cut *sourceCut, isOverdue bool) bool {
-	if !j.mayLeave {
-		return false
-	}
 	isAwaited, isUseful := false, false
 	for _, t := range cut.Topics {
 		switch _, v := j.decideTopic(t); {
@@ -97,7 +94,7 @@ func (j cutJudge) mix(cut *sourceCut, before map[string]laggard) mixedCut {
 		case v != reached:
 			parts[t.Name] = &sourceCut{&mirroring.Cut{Topics: []mirroring.CutTopic{t}}, cut.at}
 			x.notes.Behind[t.Name] = j.lastMillis(t.Name)
-		case j.mayLeave && local != nil && local.Mirror.Stopped != "": // it may be resumed
+		case local != nil && local.Mirror.Stopped != "": // it may be resumed
 			x.notes.Behind[t.Name] = j.lastMillis(t.Name)
 		default:
 			x.moves = append(x.moves, moves...)

@@ -20,7 +20,7 @@ func idOfLetter(name string) message.PartitionID {
 
 // judgeOfTwo has the copies a and b at the cut of the second 10, with logs that end at two offsets.
 func judgeOfTwo(t *testing.T, ends ...int64) cutJudge {
-	j := cutJudge{link: &link{definition: &definition{name: "m"}}, progress: progress{}, mayLeave: true}
+	j := cutJudge{link: &link{definition: &definition{name: "m"}}, progress: progress{}}
 	records := []message.MetadataRecord{&message.MirrorRecord{Mirror: message.Mirror{Name: "m"}},
 		&message.MirrorCutRecord{Mirror: "m", Cut: message.MirrorCut{Sequence: 1, Millis: 10_000}}}
 	for i, name := range []string{"a", "b"} {
@@ -58,11 +58,10 @@ func TestWhenATopicIsLeftBehind(t *testing.T) {
 		change        func(*cutJudge)
 		atOnce, later bool
 	}{
-		"a backlog":    {func(*cutJudge) {}, false, true},
-		"a held level": {func(j *cutJudge) { j.mayLeave = false }, false, false},
-		"all lag":      {func(j *cutJudge) { clear(j.progress) }, false, false},
-		"far behind":   {behindSince(10_000), true, true},
-		"close again":  {behindSince(19_000), false, true},
+		"a backlog":   {func(*cutJudge) {}, false, true},
+		"all lag":     {func(j *cutJudge) { clear(j.progress) }, false, false},
+		"far behind":  {behindSince(10_000), true, true},
+		"close again": {behindSince(19_000), false, true},
 		"denied": {func(j *cutJudge) {
 			j.progress[idOfLetter("b")] = mirroring.Progress{Error: kerr.TopicAuthorizationFailed.Error()}
 		}, true, true},

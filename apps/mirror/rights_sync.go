@@ -41,7 +41,7 @@ type sourceRights struct {
 	// inputs are the topics of each moved group. groupsHere is only for a filtered failback.
 	inputs     map[string][]string
 	groupsHere []string
-	// seen has message.AccountSeen by key, also below the feature level that stores it.
+	// seen has message.AccountSeen by key.
 	seen map[string]string
 	// seenThere has the source's notes about the users of this cluster.
 	seenThere map[string]string
@@ -142,7 +142,7 @@ func (s *rightsSync) readACLs(ctx context.Context, img *image.Image, r *sourceRi
 	return err
 }
 
-// askRights returns nil for Kafka and for release 0.4.0, which refuses an unknown query.
+// askRights returns nil for Kafka, and for a source that refuses the query.
 func (s *rightsSync) askRights(ctx context.Context, img *image.Image) (*mirroring.Rights, error) {
 	if !s.link.hasCuts {
 		return nil, nil

@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/format/jaas"
 	"github.com/troupe-broker/troupe/internal/protocol"
@@ -23,7 +22,7 @@ import (
 // status needs. A connection uses none of them, so a changed address cannot redirect the secret.
 
 const (
-	// sealedProperty has a salt, a dot, and the properties as JSON under AES-GCM. It needs Level7.
+	// sealedProperty has a salt, a dot, and the properties as JSON under AES-GCM.
 	sealedProperty = "troupe.sealed"
 	// sealIterations slow down guesses at a key that a person has chosen.
 	sealIterations = 100_000
@@ -66,9 +65,6 @@ func (n *Node) sealingKey(source map[string]string) (string, error) {
 	isOn := img.Layers(n.ID, n.Static).Bool(setting.MirrorLoginEncryption)
 	if !isOn || n.LoginKeys == nil || source[sealedProperty] != "" || !hasSecurity(source) {
 		return "", nil
-	}
-	if p := img.Require(message.Level7, setting.MirrorLoginEncryption); p.Code != message.OK {
-		return "", errors.New(p.Message)
 	}
 	keys, err := n.LoginKeys(true)
 	if len(keys) == 0 && err == nil {

@@ -42,8 +42,9 @@ func TestWhichSettingsACopyGets(t *testing.T) {
 	}
 }
 
-func TestACopyGetsDeletionProtectionFromLevel5(t *testing.T) {
-	for level, kept := range map[message.Level]int{message.Level4: 0, message.Level5: 1} {
+func TestACopyGetsASettingFromItsLevel(t *testing.T) {
+	needs := message.SettingLevel("deletion.protection")
+	for level, kept := range map[message.Level]int{needs - 1: 0, needs: 1} {
 		s := topicSettings{kept: []message.ConfigEntry{{Name: "deletion.protection", Value: new("true")}}}
 		s.limitToLevel(level)
 		if len(s.kept) != kept || len(s.leftBehind) != 1-kept {

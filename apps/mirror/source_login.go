@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/client/clientconfig"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 )
@@ -18,16 +17,9 @@ func (n *Node) sourceLogin(properties map[string]string) ([]kgo.Opt, error) {
 	if err != nil {
 		return nil, err
 	}
-	feature := clientconfig.Level5Feature(properties)
-	if feature == "" {
-		return clientconfig.PortableOptions(properties, clientconfig.Bounds{})
-	}
 	img := n.Image()
 	if img == nil {
 		return nil, errors.New("the node is stopping")
-	}
-	if p := img.Require(message.Level5, feature); p.Code != message.OK {
-		return nil, errors.New(p.Message)
 	}
 	layers := img.Layers(n.ID, n.Static)
 	return clientconfig.PortableOptions(properties, clientconfig.Bounds{

@@ -365,7 +365,7 @@ func (s *stateSync) advance(m *image.Mirror, t *stateTask) (err error) {
 	case t.wanted != nil:
 	case t.ofShares:
 		follows := func(group string) bool { return s.replaces(m, t, group) }
-		t.wanted, err = shareValues(t.source, t.stored.values, follows, t.local, s.link.node.Image().Level())
+		t.wanted, err = shareValues(t.source, t.stored.values, follows, t.local)
 		t.steps = replacement(t.step(), t.stored.values, t.wanted)
 	default:
 		t.wanted = streamValues(mirroring.StateOf(t.source, ""), t.local)

@@ -38,8 +38,8 @@ func streamValues(s mirroring.State, p *image.Partition) values {
 //
 // A state gets the copy's leader epoch, since its next leader trusts it for no later one. After a
 // rewind it gets another generation, so that its header replaces a diverged state at once.
-func shareValues(source []mirroring.State, stored values, follows func(group string) bool, p *image.Partition,
-	level message.Level) (values, error) {
+func shareValues(source []mirroring.State, stored values, follows func(group string) bool,
+	p *image.Partition) (values, error) {
 	all := values{}
 	for name, group := range delivery.Owners(stored) {
 		if !follows(group) {
@@ -56,7 +56,7 @@ func shareValues(source []mirroring.State, stored values, follows func(group str
 			return nil, fmt.Errorf("the source's state of the share group %s cannot be read: %w", s.Group, cmp.Or(err, errOtherGroup))
 		}
 		q := queues[0].Truncated(queues[0].Generation()+uint64(p.Mirror.Rewind.LeaderEpoch)<<32, queues[0].Frontier())
-		q.SetLevel(level)
+		q.SetLevel(message.NewestLevel)
 		q.Lead(p.LeaderEpoch)
 		for _, e := range q.Changes(nil) {
 			all[e.Name] = []byte(e.Value)

@@ -75,7 +75,7 @@ func TestShareGroupsThatFollowTheSourceAreReplaced(t *testing.T) {
 	source := []mirroring.State{mirroring.NextState(mirroring.State{}, "workers", shareStateAt("workers", 3, 77, 30), time.Now())}
 	local := &image.Partition{LeaderEpoch: 5, Mirror: &message.MirroredPartition{Rewind: message.Rewind{LeaderEpoch: 4}}}
 	follows := func(group string) bool { return group != "moved" }
-	wanted, err := shareValues(source, stored, follows, local, message.Level5)
+	wanted, err := shareValues(source, stored, follows, local)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +100,7 @@ func TestShareGroupsThatFollowTheSourceAreReplaced(t *testing.T) {
 	}
 
 	source[0].Group = "other"
-	if _, err := shareValues(source, stored, func(string) bool { return true }, local, message.Level5); err == nil {
+	if _, err := shareValues(source, stored, func(string) bool { return true }, local); err == nil {
 		t.Error("a state is taken for another group than its own")
 	}
 }

@@ -13,20 +13,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
-	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/apps/mirror/rights"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/transport/kafka/mirroring"
 )
 
-// checkUserOptions refuses those that this cluster cannot store.
-func (d *definition) checkUserOptions(img *image.Image) error {
-	switch {
-	case (d.CopyUsers || len(d.RenameUsers) > 0) && img.Level() < message.Level5:
-		return fmt.Errorf("--copy-users and --rename-user need feature level 5, and this cluster is at level %d",
-			img.Level())
-	case d.SkipACLs && !d.CopyUsers && len(d.RenameUsers) > 0:
+// checkUserOptions refuses those that have no effect or are invalid.
+func (d *definition) checkUserOptions() error {
+	if d.SkipACLs && !d.CopyUsers && len(d.RenameUsers) > 0 {
 		return errors.New("--rename-user has no effect with --skip-acls")
 	}
 	return d.renames().Check()

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -17,14 +16,14 @@ import (
 )
 
 // readTakeover asks the source what it has taken over from this cluster. The result is zero from
-// Kafka, and from a release that refuses the query as unknown.
+// Kafka, and if the mirror's user may not ask.
 func (d *adopter) readTakeover(ctx context.Context, img *image.Image, topic string) (mirroring.Takeover, error) {
 	if !d.link.hasCuts {
 		return mirroring.Takeover{}, nil
 	}
 	query := mirroring.Query{Takeover: &mirroring.TakeoverQuery{Cluster: img.Cluster, Topic: topic}}
 	reply, err := step(ctx, d.link.source.kafka, query)
-	if errors.Is(err, errNoMirroring) || fault.IsOneOf(err, kerr.InvalidRequest, kerr.ClusterAuthorizationFailed) {
+	if fault.IsOneOf(err, errNoMirroring, kerr.ClusterAuthorizationFailed) {
 		return mirroring.Takeover{}, nil
 	}
 	return reply.Takeover, err

@@ -47,7 +47,7 @@ func (l *link) checkCopyUsers(ctx context.Context) error {
 	if m == nil {
 		return errDeleted
 	}
-	if err := l.checkUserOptions(img); err != nil || !l.CopyUsers {
+	if err := l.checkUserOptions(); err != nil || !l.CopyUsers {
 		return err
 	}
 	if err := l.source.reach(ctx); err != nil {

@@ -96,7 +96,7 @@ func (s *rightsSync) noteSeen(ctx context.Context, r *sourceRights) error {
 	}
 	maps.DeleteFunc(seen, func(_, value string) bool { return value == "" })
 	r.seen = seen
-	if m == nil || m.State >= message.MirrorFailedOver || img.Level() < message.Level5 {
+	if m == nil || m.State >= message.MirrorFailedOver {
 		return nil
 	}
 	return s.noteAccounts(ctx, message.AccountSeen, changed)

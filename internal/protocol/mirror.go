@@ -46,9 +46,9 @@ type MirrorDefinition struct {
 	BytesPerSecond int64 `json:"bytes_per_second,omitempty"`
 	// Failback lets the mirror set aside the records of existing topics that the source lacks.
 	Failback bool `json:"failback,omitempty"`
-	// CopyUsers has the users and quotas of a Troupe source come along. It needs level 5.
+	// CopyUsers has the users and quotas of a Troupe source come along.
 	CopyUsers bool `json:"copy_users,omitempty"`
-	// RenameUsers maps principals in the source's ACLs to those of this cluster. It needs level 5.
+	// RenameUsers maps principals in the source's ACLs to those of this cluster.
 	RenameUsers map[string]string `json:"rename_users,omitempty"`
 }
 
@@ -65,7 +65,7 @@ const (
 	MirrorVerify   MirrorOp = "verify"
 	MirrorPromote  MirrorOp = "promote"
 	MirrorFailover MirrorOp = "failover"
-	// MirrorFilter is an update with Filters, which 0.4.0 would ignore. It needs level 5.
+	// MirrorFilter is an update with Filters.
 	MirrorFilter MirrorOp = "filter"
 )
 

@@ -123,7 +123,7 @@ func withPassword(east *region, reference string, current func() string) *region
 
 func TestHostedSecretRotatesAndIsNotStored(t *testing.T) {
 	dir := t.TempDir()
-	east, west := newPair(t, "mirror.secret.dirs="+dir, "feature.level.hold=4")
+	east, west := newPair(t, "mirror.secret.dirs="+dir)
 	east.fill("orders", 3)
 	var password atomic.Value
 	current := func() string { return password.Load().(string) }
@@ -133,8 +133,6 @@ func TestHostedSecretRotatesAndIsNotStored(t *testing.T) {
 	}
 	rotate("hunter2-first")
 	source := withPassword(east, "${file:"+dir+"/source:password}", current)
-	west.refused("needs feature level 5", "mirror", "create", "m", "--from", source.bootstrap)
-	west.troupe("cluster", "upgrade")
 	west.mirror(source)
 	west.awaitCopy(east, "orders")
 	for setting, text := range map[string]string{"dirs": "${file:" + east.file("x") + "}", "variables": "${env:X}"} {

@@ -173,26 +173,3 @@ func TestFailbackCopiesNothingAgainForExpiredRecords(t *testing.T) {
 	east.awaitBounds("orders", 1, 2)
 	west.awaitBounds("orders", 0, 2)
 }
-
-func TestFailbackAtAHeldLevelRefusesOnlyATier(t *testing.T) {
-	long.Skip(t)
-	t.Parallel()
-	east, west := newTieredRegion(t, 1, "feature.level.hold=4"), newRegion(t, 1, "feature.level.hold=4")
-	east.fill("orders", 10, "remote.storage.enable=true", "local.retention.ms=1")
-	east.fill("plain", 10)
-	west.mirror(east)
-	west.awaitCopy(east, "orders", "plain")
-	west.failover()
-	west.troupe("mirror", "delete", "m")
-	for _, topic := range []string{"orders", "plain"} {
-		east.write(topic, 0, "lost", 4)
-		west.write(topic, 0, "west", 20)
-	}
-	east.troupe("topic", "delete-records", "plain=5")
-	east.awaitOnlyInTier(14)
-	for _, flag := range []string{"--dry-run", "--yes"} {
-		east.refused("needs feature level 5", "mirror", "failback", "m", "--from", west.bootstrap, flag)
-	}
-	east.awaitCopy(west, "plain")
-	east.wantAsideFiles(1, "plain/0 5 14")
-}

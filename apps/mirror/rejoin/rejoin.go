@@ -29,8 +29,6 @@ type Facts struct {
 	ReplacesValues bool
 	// IsTiered is for the log here. HasTransactions: this cluster has had any.
 	IsTiered, HasTransactions bool
-	// CanSpare: a rewind need not set aside all that it removes. That depends on the feature level.
-	CanSpare bool
 
 	// Equal is the end of the last batch within Overlap that both logs have, or 0. Differs: a record
 	// after it differs.
@@ -73,13 +71,13 @@ func Decide(f Facts) Plan {
 	p.Keep = p.Shared
 	switch {
 	case p.Shared >= f.Here.End:
-	case f.ReplacesValues && !f.IsTiered && f.CanSpare:
+	case f.ReplacesValues && !f.IsTiered:
 		p.Keep = 0
 	// An object has the results of its transactions, and the tail may have decided those.
 	case !f.IsTiered || !f.HasTransactions:
 	case f.Takeover != nil && f.Takeover.End == p.Shared:
 		p.Keep = min(p.Shared, f.Takeover.Stable)
-	case f.CanSpare:
+	default:
 		p.Keep = 0
 	}
 	if p.Keep < f.Here.Start || f.Here.Start > max(f.Source.Start, f.Unexpired) {

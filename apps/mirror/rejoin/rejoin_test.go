@@ -24,7 +24,7 @@ func transactions(f *Facts)          { f.HasTransactions = true }
 // failedOver returns the facts after a failover at offset 10.
 func failedOver(changes ...change) Facts {
 	f := Facts{Here: Log{0, 14}, Source: Log{0, 30}, Takeover: &Takeover{8, 10, true}, IsFailback: true,
-		CanSpare: true, Equal: 10}
+		Equal: 10}
 	for _, apply := range changes {
 		apply(&f)
 	}

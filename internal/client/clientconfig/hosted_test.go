@@ -127,39 +127,33 @@ func TestFilesOfHostedServices(t *testing.T) {
 	write(t, dir+"/token", "\ufefffiled\r\n")
 	client := strimziFile + `oauth.token.endpoint.uri="` + issuer + `" \` + "\n  oauth.client.id=a "
 	const connection = "Endpoint=sb://ns.invalid/;SharedAccessKeyName=k;SharedAccessKey=a+b/c="
-	for _, c := range []struct {
-		name, file, want string
-		isNew            bool
-	}{
+	for _, c := range []struct{ name, file, want string }{
 		{"Event Hubs", plainFile + `sasl.jaas.config=M required username="$ConnectionString" password="` +
-			connection + `";`, "\x00$ConnectionString\x00" + connection, false},
+			connection + `";`, "\x00$ConnectionString\x00" + connection},
 		{"Confluent", plainFile + "sasl.jaas.config=M required username='k' password='s';\nacks=all\n" +
-			"basic.auth.user.info=a:b", "\x00k\x00s", false},
+			"basic.auth.user.info=a:b", "\x00k\x00s"},
 		{"Confluent with OAuth", tokensFile + tokenEndpoint + "=" + issuer + "\nsasl.jaas.config=M required " +
-			"clientId='a' clientSecret='b' extension_logicalCluster='lkc-1';", "logicalCluster=lkc-1", false},
+			"clientId='a' clientSecret='b' extension_logicalCluster='lkc-1';", "logicalCluster=lkc-1"},
 		{"Aiven and Redpanda", withSASL + "sasl.mechanism=SCRAM-SHA-256\nssl.truststore.location=trust.jks\n" +
-			"ssl.truststore.password=storepass\nsasl.jaas.config=M required username=a password=b;", "n=a,", false},
-		{"no providers", plainFile + "sasl.username=a\nsasl.password=${env:HOME}", "\x00${env:HOME}", false},
-		{"no references", allProviders + plainFile + "sasl.username=a\nsasl.password=b", "\x00b", false},
-		{"MSK", iamFile + ";", "/eu-west-1/kafka-cluster/aws4_request", true},
-		{"MSK with a token", tokensFile + loginHandler + "=shaded." + iamTokenHandler, "Bearer aHR0cHM6Ly9r", true},
-		{"a token file", tokensFile + tokenEndpoint + "=file://" + dir + "/token", "Bearer filed\x01", true},
+			"ssl.truststore.password=storepass\nsasl.jaas.config=M required username=a password=b;", "n=a,"},
+		{"no providers", plainFile + "sasl.username=a\nsasl.password=${env:HOME}", "\x00${env:HOME}"},
+		{"no references", allProviders + plainFile + "sasl.username=a\nsasl.password=b", "\x00b"},
+		{"MSK", iamFile + ";", "/eu-west-1/kafka-cluster/aws4_request"},
+		{"MSK with a token", tokensFile + loginHandler + "=shaded." + iamTokenHandler, "Bearer aHR0cHM6Ly9r"},
+		{"a token file", tokensFile + tokenEndpoint + "=file://" + dir + "/token", "Bearer filed\x01"},
 		{"Strimzi", client + `oauth.client.secret=b oauth.scope=s oauth.audience=k oauth.sasl.extension.pool=p ` +
 			`oauth.ssl.truststore.location="trust.p12" oauth.ssl.truststore.password=storepass;`,
-			"a:b?audience=k&grant_type=client_credentials&scope=s\x01pool=p", true},
-		{"refresh token", client + "oauth.refresh.token=r;", "=a&grant_type=refresh_token&refresh_token=r", true},
+			"a:b?audience=k&grant_type=client_credentials&scope=s\x01pool=p"},
+		{"refresh token", client + "oauth.refresh.token=r;", "=a&grant_type=refresh_token&refresh_token=r"},
 		{"password", client + "oauth.password.grant.username=u oauth.password.grant.password=p;",
-			"grant_type=password&password=p&username=u", true},
-		{"assertion", client + `oauth.client.assertion.location="` + dir + `/token";`, "assertion=filed&", true},
-		{"access token", strimziFile + "oauth.access.token=t;", "Bearer t\x01", true},
-		{"access token file", strimziFile + `oauth.access.token.location="` + dir + `/token";`, " filed\x01", true},
+			"grant_type=password&password=p&username=u"},
+		{"assertion", client + `oauth.client.assertion.location="` + dir + `/token";`, "assertion=filed&"},
+		{"access token", strimziFile + "oauth.access.token=t;", "Bearer t\x01"},
+		{"access token file", strimziFile + `oauth.access.token.location="` + dir + `/token";`, " filed\x01"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			bounds := Bounds{Dirs: []string{dir}, Hosts: anyHost, AWSIdentities: []string{"default"}}
 			expectLogins(t, bothLogins(t, c.file, bounds), c.want)
-			if feature := Level5Feature(portableOf(t, c.file)); (feature != "") != c.isNew {
-				t.Errorf("the feature of level 5 is %q", feature)
-			}
 		})
 	}
 }
@@ -184,7 +178,7 @@ func TestSecretsRotateAndDoNotTravel(t *testing.T) {
 		expectLogins(t, logins, "\x00a\x00hunter2")
 		portable := portableOf(t, file)
 		_, _, olderRelease := settings(portable).protocol()
-		if strings.Contains(fmt.Sprint(portable), "hunter2") || Level5Feature(portable) == "" || olderRelease == nil {
+		if strings.Contains(fmt.Sprint(portable), "hunter2") || olderRelease == nil {
 			t.Errorf("%s travels as %v", login, portable)
 		}
 		set(`with "quotes"; ${env:HOME}`)

@@ -178,19 +178,3 @@ func received(portable map[string]string) settings {
 	}
 	return s
 }
-
-// Level5Feature names the part of portable properties that nodes before feature level 5 lack. It is
-// empty if there is none.
-func Level5Feature(portable map[string]string) string {
-	switch s := received(portable); {
-	case s["security.protocol"] != portable["security.protocol"]:
-		return "a reference to a secret"
-	case s.usesIAM():
-		return "an IAM login"
-	case s.usesStrimzi():
-		return "a login with Strimzi's settings"
-	case s.readsTokenFiles():
-		return "a token in a file"
-	}
-	return ""
-}

@@ -31,7 +31,7 @@ const (
 var polling = delay.Backoff{Min: 10 * time.Millisecond, Max: 100 * time.Millisecond}
 
 // ErrUnsupported is the error for a broker that does not know the queries.
-var ErrUnsupported = errors.New("this broker has no mirrors: it is not Troupe, or an older release")
+var ErrUnsupported = errors.New("this broker has no mirrors: it is not Troupe")
 
 // Client asks the leader of the metadata quorum. It is for one goroutine.
 type Client struct {
