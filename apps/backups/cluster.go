@@ -75,7 +75,7 @@ func (t timedRequestor) Request(ctx context.Context, q kmsg.Request) (kmsg.Respo
 }
 
 var (
-	errNoBackups = errors.New("this broker has no backups and restores: it is not Troupe, or an older release")
+	errNoBackups = errors.New("this broker has no backups and restores: it is not Troupe")
 	backupField  = tagged.Field{Tag: protocol.BackupTag, Unsupported: errNoBackups}
 	restoreField = tagged.Field{Tag: protocol.RestoreTag, Unsupported: errNoBackups}
 )

@@ -167,10 +167,7 @@ func (c *creation) checkRequest(ctx context.Context) error {
 	if holder := claims.Holder(); holder != "" && !c.shared {
 		return fmt.Errorf("the store has the tiers of another cluster, %s: name another prefix or directory", holder)
 	}
-	if err := c.selection.check(m); err != nil {
-		return err
-	}
-	return persist(ctx, c.Patience, func() error { return c.selection.checkLevel(ctx, c.client) })
+	return c.selection.check(m)
 }
 
 // copyAll runs the rounds. Meanwhile it reports progress, writes drafts and renews the hold.
@@ -256,7 +253,7 @@ func (c *creation) rounds(ctx context.Context) (*backup.Catalog, time.Duration, 
 
 // tooFast is the error for a partition that has lost records in every round.
 func tooFast(s *source) error {
-	const noHold = "its leader does not keep them for a backup: upgrade all nodes, or make room on their disks"
+	const noHold = "its leader does not keep them for a backup: make room on its disk"
 	switch {
 	case s.Tier != nil:
 		return fmt.Errorf("clients delete records of the tiered %s faster than they are copied: make the backup at remote.storage.url", s)

@@ -17,9 +17,8 @@
 //   - A leader releases the records 30 s after a backup is killed, or immediately if its disk is
 //     full.
 //   - If a leader changes or records disappear before they are copied, the backup takes a later cut
-//     and copies the difference. This can happen with 0.3.0 nodes, after a full disk, or when
-//     clients delete records from a tiered topic. After 50 rounds, the backup fails and names the
-//     partition.
+//     and copies the difference. This can happen after a full disk, or when clients delete records
+//     from a tiered topic. After 50 rounds, the backup fails and names the partition.
 //
 // # Copying
 //
@@ -53,7 +52,7 @@
 //   - The user's permissions, including under the restored ACLs.
 //   - Topic names, replicas, settings and subjects, and the cluster's settings and quotas.
 //   - Groups with active members, whose offsets cannot be restored.
-//   - For share groups, feature level 4 and name conflicts with other groups.
+//   - For share groups, name conflicts with other groups.
 //   - Missing or unreadable objects. A dry run also downloads and checks all records that would be
 //     copied. A real restore checks them as it copies.
 //

@@ -51,7 +51,7 @@ func newLease(client *kgo.Client, m *cut.Metadata) *lease {
 	return l
 }
 
-// begin comes before the cut. The copies from a node of 0.3.0 go without a hold.
+// begin comes before the cut.
 func (l *lease) begin(ctx context.Context) error { return l.send(ctx, message.HoldBegin, l.needed) }
 
 // finished notes that a partition's records are no longer needed.

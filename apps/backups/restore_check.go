@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -133,9 +132,6 @@ func (r *restoration) checkRights(ctx context.Context, a additions, groups []bac
 	}
 	for _, some := range chunks(r.needs(a, groups), func(n restoring.Need) int { return 64 + 2*len(n.Name) }) {
 		reply, err := r.ask(ctx, restoring.Query{Rights: &restoring.Rights{Rules: rules, Needs: some}})
-		if errors.Is(err, kerr.InvalidRequest) { // a node of release 0.3.0
-			return nil
-		}
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/protocol"
@@ -26,21 +25,15 @@ type expiry struct {
 	warnings []string
 }
 
-// planExpiry gives topics their pauses. A cluster below level 7 has none, so a restore that would
-// lose records at once needs AllowExpiry there.
-func (r *restoration) planExpiry(targets []*target, all []contents, defaults backup.Retention) error {
+// planExpiry gives topics their pauses, and warns of the records that expire.
+func (r *restoration) planExpiry(targets []*target, all []contents, defaults backup.Retention) {
 	_, isChosen := r.Configs[protocol.RetentionPausedUntil]
 	mayPause := !r.AllowExpiry && !isChosen
-	var doomed []string
 	for i, t := range targets {
 		e := expiryOf(t.Name, t.Configs, defaults, all[i])
 		row := &r.result.Topics[t.row]
-		switch {
-		case e.pause == 0, !mayPause:
-		case r.clusterLevel() >= message.Level7:
+		if mayPause {
 			row.RetentionPauseMillis = e.pause.Milliseconds()
-		case len(e.byAge) > 0:
-			doomed = append(doomed, t.Name)
 		}
 		for _, clause := range e.byAge {
 			if row.RetentionPauseMillis > 0 {
@@ -52,11 +45,6 @@ func (r *restoration) planExpiry(targets []*target, all []contents, defaults bac
 		}
 		r.result.Warnings = append(r.result.Warnings, e.warnings...)
 	}
-	if doomed != nil {
-		return fmt.Errorf("retention would delete records of %s at once, and cannot pause below feature level 7: "+
-			"add --config retention.ms=-1 to keep them, or --allow-expiry", text.List(doomed))
-	}
-	return nil
 }
 
 func keepingAdvice(limit string) string {

@@ -167,7 +167,7 @@ func (r *restoration) missingSettings(saved, existing []backup.Config) (resource
 			has = existing[i].Values
 		}
 		for _, name := range missingValues(r, c.Values, has, cmp.Or(c.Name, "the cluster")) {
-			if r.leavesOut(message.ResourceKind(c.ResourceType), cmp.Or(c.Name, "the cluster"), name, c.Values[name]) {
+			if r.leavesOut(message.ResourceKind(c.ResourceType), cmp.Or(c.Name, "the cluster"), name) {
 				continue
 			}
 			resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: new(c.Values[name])})

@@ -17,12 +17,4 @@ func (r *restoration) nameOrigins(name string, saved *backup.Topic, settings map
 		slices.Sort(all)
 		settings[protocol.OriginTopics] = strings.Join(slices.Compact(all), ",")
 	}
-	if r.cluster.HasLevel5 {
-		return
-	}
-	if origins := settings[protocol.OriginTopics]; origins != "" {
-		r.warnf("the console's masks for %s will not cover %s, since %s needs feature level 5",
-			origins, name, protocol.OriginTopics)
-	}
-	delete(settings, protocol.OriginTopics)
 }

@@ -198,7 +198,7 @@ func (r *restoration) topicSettings(name string, saved *backup.Topic) map[string
 	}
 	for _, key := range slices.Sorted(maps.Keys(own)) {
 		// nameOrigins has its own warning.
-		if key != protocol.OriginTopics && r.leavesOut(message.ResourceTopic, name, key, own[key]) {
+		if key != protocol.OriginTopics && r.leavesOut(message.ResourceTopic, name, key) {
 			delete(own, key)
 		}
 	}

@@ -66,7 +66,8 @@ func (r *restoration) planRetention(ctx context.Context, a additions) error {
 	if err != nil {
 		return err
 	}
-	return r.planExpiry(targets, all, is)
+	r.planExpiry(targets, all, is)
+	return nil
 }
 
 // keepStreamMessages removes the max_age of a stream if --config asks for keeping all records. The

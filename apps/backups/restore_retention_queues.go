@@ -11,7 +11,7 @@ import (
 
 // queueSettings returns the saved settings of the queues for which a topic's retention waits.
 func (r *restoration) queueSettings(t *target) []backup.Config {
-	if !r.cluster.HasLevel5 || !r.keepsGroups(t) || !r.wants(Settings) {
+	if !r.keepsGroups(t) || !r.wants(Settings) {
 		return nil
 	}
 	one := backup.Metadata{Topics: []backup.Topic{*t.saved}}

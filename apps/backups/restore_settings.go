@@ -13,29 +13,19 @@ var closedScopes = map[message.ResourceKind]setting.Scope{
 }
 
 // clusterLevel returns the feature level of the cluster that is restored into.
-func (r *restoration) clusterLevel() message.Level {
-	switch {
-	case r.cluster.Level != 0:
-		return r.cluster.Level
-	case r.cluster.HasLevel5:
-		return message.Level5
-	case r.cluster.HasShareGroups:
-		return message.Level4
-	}
-	return message.Level3 // the first level with restores
-}
+func (r *restoration) clusterLevel() message.Level { return r.cluster.Level }
 
 // leavesOut reports whether the cluster does not know a saved setting, and then warns of the loss.
 // A name that this program lacks is from a later release, so only a later cluster gets it.
-func (r *restoration) leavesOut(kind message.ResourceKind, owner, name, value string) bool {
-	needs := message.Level(setting.ValueLevel(name, value))
-	if needs > r.clusterLevel() {
+func (r *restoration) leavesOut(kind message.ResourceKind, owner, name string) bool {
+	needs := message.SettingLevel(name)
+	if needs > r.cluster.Level {
 		r.warnf("%s loses its %s, which needs feature level %d", owner, name, needs)
 		return true
 	}
 	scope, isClosed := closedScopes[kind]
 	_, isListed := setting.Lookup(scope, name)
-	if !isClosed || isListed || needs > message.Level1 || r.clusterLevel() > message.NewestLevel {
+	if !isClosed || isListed || r.cluster.Level > message.NewestLevel {
 		return false
 	}
 	r.warnf("%s loses its %s, which this cluster does not know", owner, name)

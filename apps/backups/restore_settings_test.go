@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/backup"
 	"github.com/troupe-broker/troupe/transport/kafka/restoring"
 )
@@ -15,12 +16,12 @@ func TestEachSettingIsRestoredOrNamed(t *testing.T) {
 		topic, group string
 		needs        message.Level
 	}{
-		{"retention.ms", "consumer.session.timeout.ms", message.Level1},
-		{"min.insync.racks", "share.priority.enable", message.Level4},
-		{"deletion.protection", "share.paused", message.Level5},
+		{"retention.ms", "consumer.session.timeout.ms", protocol.FloorLevel},
+		{"min.insync.racks", "share.priority.enable", protocol.FloorLevel},
+		{"deletion.protection", "share.paused", protocol.FloorLevel},
 		{"later.topic.setting", "later.group.setting", message.NewestLevel + 1},
 	} {
-		for level := message.Level3; level <= message.NewestLevel+1; level++ {
+		for level := message.Level(protocol.FloorLevel); level <= message.NewestLevel+1; level++ {
 			r := &restoration{cluster: &restoring.Cluster{Level: level}, result: Restored{Counts: map[Part]int{}}}
 			topic := r.topicSettings("t", &backup.Topic{Name: "t", Configs: map[string]string{c.topic: "1"}})
 			group := r.missingSettings([]backup.Config{
@@ -30,15 +31,6 @@ func TestEachSettingIsRestoredOrNamed(t *testing.T) {
 					t.Errorf("level %d keeps %s: %v, with the warnings %q", level, name, isKept, r.result.Warnings)
 				}
 			}
-		}
-	}
-}
-
-func TestAValueCanBeNewerThanItsSetting(t *testing.T) {
-	r := &restoration{cluster: &restoring.Cluster{HasLevel5: true}}
-	for value, want := range map[string]bool{"1000": false, "-1": true} {
-		if got := r.leavesOut(message.ResourceGroup, "g", "share.delay.max.ms", value); got != want {
-			t.Errorf("%s is left out: %v", value, got)
 		}
 	}
 }

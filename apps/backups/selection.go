@@ -2,16 +2,13 @@ package backups
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/persistence/backup"
 	"github.com/troupe-broker/troupe/transport/kafka/cut"
@@ -42,19 +39,6 @@ func (s selection) check(m *cut.Metadata) error {
 		}
 	}
 	return nil
-}
-
-// checkLevel refuses a partial backup while the cluster can return to release 0.3.0, whose restore
-// and prune fail in a store that has one.
-func (s selection) checkLevel(ctx context.Context, client *kgo.Client) error {
-	if len(s) == 0 {
-		return nil
-	}
-	if isHeld, err := level.IsBelow(ctx, timedRequestor{client}, level.Release040); !isHeld {
-		return err
-	}
-	return errors.New("a partial backup needs feature level 4, since release 0.3.0 cannot use a store that has one: " +
-		"leave out --topic, or upgrade all nodes and run 'troupe cluster upgrade'")
 }
 
 // narrow leaves in the metadata what the backup reads: the chosen topics, the schemas, and the
