@@ -34,7 +34,7 @@ func defaults() []kgo.Opt {
 		kgo.WithLogger(logger{}),
 		kgo.MetadataMinAge(100 * time.Millisecond), // a topic that was just created is found soon
 		kgo.UnknownTopicRetries(20),
-		// Connect's ping finds wrong settings. After it, a closed connection is an outage behind a proxy.
+		// Connect's ping finds wrong settings. After it, a closed connection is an outage.
 		kgo.AlwaysRetryEOF(),
 		kgo.WithHooks(dialPause{}),
 		kgo.ProducerLinger(defaultLinger),

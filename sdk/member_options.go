@@ -75,8 +75,8 @@ func (m *member) readOptions() error {
 	c.start, _ = probe.OptValue(kgo.ConsumeStartOffset).(kgo.Offset)
 	c.reset, _ = probe.OptValue(kgo.ConsumeResetOffset).(kgo.Offset)
 	if bounded.Resets(probe) {
-		// Others skip records when a committed offset is not in the log. So does this one if the offset
-		// is past the end and has no leader epoch: see session.checkStarts.
+		// Others skip records when a committed offset is not in the log. So does this one if the
+		// offset is past the end and has no leader epoch: see session.checkStarts.
 		c.reset = kgo.RewindOffset(time.Minute)
 	}
 	c.isolation, _ = probe.OptValue(kgo.FetchIsolationLevel).(int8)

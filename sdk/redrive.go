@@ -31,8 +31,7 @@ type RedriveOptions struct {
 	Connector string
 	// Reason selects the letters whose Reason or HandlerError contains this text, ignoring case.
 	// The causes of a Java exception count too.
-	// Cancelled and purged jobs return only if it is part of their Reason. Below feature level 5,
-	// only Reason is compared, and case matters.
+	// Cancelled and purged jobs return only if it is part of their Reason.
 	Reason string
 	// IgnoreBadTimes returns jobs whose delivery time was unreadable or too distant without that
 	// time, so they run at once. Otherwise the letter of an unreadable time gets an Err.
@@ -163,9 +162,6 @@ func (r *redrive) name() string { return r.group + protocol.RedriveSuffix }
 
 func (r *redrive) run(ctx context.Context) error {
 	topics, err := r.findTopics(ctx)
-	if err == nil {
-		err = r.holdFilter(ctx)
-	}
 	if err == nil {
 		err = r.checkAddressing(ctx)
 	}

@@ -11,14 +11,15 @@ import (
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
-// checkAddressing finds out whether all brokers keep a redriven job from other share groups.
+// checkAddressing finds out whether the brokers keep a redriven job from other share groups.
+// Kafka's do not, and have no feature level.
 func (r *redrive) checkAddressing(ctx context.Context) error {
 	if !r.isOfShareGroup {
 		return nil
 	}
 	return r.client.persist(ctx, func(ctx context.Context) error {
 		inForce, err := level.Of(ctx, r.client.producer)
-		r.addresses = inForce > level.Release050
+		r.addresses = inForce > 0
 		return fault.WithRemedy(err)
 	})
 }

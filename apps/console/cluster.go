@@ -42,8 +42,6 @@ type Entry struct {
 	Advice string
 	// IsPublic is set if everybody needs a login and TLS, so that any machine may be served.
 	IsPublic bool
-	// OlderNodes cannot be reached until they are upgraded.
-	OlderNodes []int32
 }
 
 // Login is somebody who has proven who they are.

@@ -165,7 +165,7 @@ func (c *Console) serveUser(w http.ResponseWriter, r *http.Request, entry Entry,
 	user, done, err := c.sessions.clientsOf(s, remoteOf(r))
 	if err == nil {
 		defer done()
-		c.serveSite(w, r.WithContext(ctx), c.restrict(*user, s.login), entry.OlderNodes)
+		c.site().Serve(w, r.WithContext(ctx), c.restrict(*user, s.login))
 	}
 	switch {
 	case hasResponded(w) || r.Context().Err() != nil:

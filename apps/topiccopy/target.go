@@ -16,11 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
-const (
-	timestampType = "message.timestamp.type"
-	// originLevel is the feature level from which a cluster has origin.topics.
-	originLevel = 5
-)
+const timestampType = "message.timestamp.type"
 
 var (
 	// contentSettings decide which records a topic keeps. Another cluster gets even their defaults.
@@ -41,7 +37,7 @@ func prepareTarget(ctx context.Context, o *Options, source, target *topic) error
 	var origins []string
 	switch {
 	case o.OriginHeader:
-	case clusterLevel >= originLevel:
+	case clusterLevel > 0: // Kafka has none
 		origins = originsOf(source, target)
 	case len(originsOf(source, target)) > 0:
 		o.warnf("the cluster of %s lacks %s, so the console's masks follow the records only with --origin-header",

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/format/when"
@@ -106,13 +108,16 @@ func (b *clusterAddress) dial(ctx context.Context, options ...kgo.Opt) (*kgo.Cli
 	if b.wait != nil {
 		options = append(b.wait.options(), options...)
 	}
-	// The ping finds wrong settings. After it, a closed connection is an outage behind a proxy.
+	// The ping finds wrong settings. After it, a closed connection is an outage.
 	client, err := b.newClient(slices.Concat(b.withoutBadSeeds(ctx), options, []kgo.Opt{kgo.AlwaysRetryEOF()})...)
 	if err != nil {
 		return nil, err
 	}
 	if err := b.ping(ctx, client); err != nil {
 		client.Close()
+		if errors.Is(err, level.ErrTooOld) {
+			return nil, fmt.Errorf("%s: %w", seedsOf(client), err)
+		}
 		if remedy, _ := refusalRemedy(client, err); remedy != "" {
 			return nil, fmt.Errorf("%s: %s (%w)", seedsOf(client), remedy, err)
 		}
@@ -147,7 +152,7 @@ func (b *clusterAddress) ping(ctx context.Context, client *kgo.Client) error {
 			b.wait.arrived(false)
 			return nil
 		}
-		if _, certain := refusalRemedy(client, err); certain {
+		if _, certain := refusalRemedy(client, err); certain || errors.Is(err, level.ErrTooOld) {
 			return err
 		}
 		b.wait.failed(err.Error() + " (start one with 'troupe server', or name another with --bootstrap)")
@@ -168,7 +173,7 @@ func (b *clusterAddress) withClient(ctx context.Context, do func(*kgo.Client) er
 		return err
 	}
 	defer client.Close()
-	return advertised.Explain(explainOldNode(ctx, client, do(client)))
+	return advertised.Explain(do(client))
 }
 
 // connectSDK returns a client of the SDK for brokers that have answered.

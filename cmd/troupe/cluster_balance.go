@@ -155,8 +155,6 @@ func withBalanceRemedy(err error) error {
 		return fmt.Errorf("%w; run the command again for a new plan", err)
 	case errors.Is(err, admin.ErrUnsettled):
 		return fmt.Errorf("%w: see 'troupe doctor' and 'troupe partition list --moving', and try again", err)
-	case errors.Is(err, admin.ErrNotReported):
-		return fmt.Errorf("%w: see 'troupe cluster upgrade --help'", err)
 	}
 	return err
 }

@@ -103,3 +103,14 @@ func TestWatchSurvivesErrors(t *testing.T) {
 		t.Errorf("%v: %q, not %q", err, out.String(), want)
 	}
 }
+
+func TestAnUpgradeNamesTheNodesThatKeepTheirHold(t *testing.T) {
+	state := summarize(&admin.Cluster{Nodes: []admin.Node{{ID: 1}, {ID: 2, Hold: 7}}}, nil)
+	if got := state.holdAdvice(); !strings.HasPrefix(got, "remove feature.level.hold from node 2:") {
+		t.Errorf("the advice is %q", got)
+	}
+	state.Nodes[1].Hold = 0
+	if got := state.holdAdvice(); got != "" {
+		t.Errorf("without a hold, the advice is %q", got)
+	}
+}

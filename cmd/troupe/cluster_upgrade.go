@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -45,7 +44,7 @@ func raiseLevel(ctx context.Context, client *kgo.Client, out io.Writer) error {
 	state := summarize(cluster, nil)
 	newest := state.newestLevel()
 	if newest == 0 {
-		return errors.New("the nodes report no feature level: upgrade them first")
+		return errors.New("the nodes report no feature level: this is not Troupe")
 	}
 	q := kmsg.NewPtrUpdateFeaturesRequest()
 	q.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: message.LevelFeature, MaxVersionLevel: newest, UpgradeType: 1}}
@@ -56,10 +55,20 @@ func raiseLevel(ctx context.Context, client *kgo.Client, out io.Writer) error {
 	if older := state.nodesBelow(newest); err != nil && len(older) > 0 {
 		return fmt.Errorf("the release on %s is older: upgrade or remove it first", nodeNames(older))
 	}
-	if err == nil {
-		_, err = fmt.Fprintf(out, "feature level %d is in force\n", newest)
+	if err != nil {
+		return err
 	}
+	_, err = fmt.Fprintf(out, "feature level %d is in force\n%s", newest, state.holdAdvice())
 	return err
+}
+
+// holdAdvice returns a line about the nodes that have feature.level.hold; empty if there are none.
+func (p *clusterState) holdAdvice() string {
+	holding := p.nodesWhere(func(m *admin.Node) bool { return m.Hold != 0 })
+	if len(holding) == 0 {
+		return ""
+	}
+	return "remove feature.level.hold from " + nodeNames(holding) + ": it would hold back the next upgrade\n"
 }
 
 func (p *clusterState) newestLevel() (newest int16) {
@@ -88,22 +97,6 @@ func (p *clusterState) upgradeNote() string {
 		note += "; held by " + nodeNames(holding) + " until 'troupe cluster upgrade'"
 	}
 	return note
-}
-
-// explainOldNode names the nodes with an older release if the client has refused to send a request
-// to one. The client has no value for that error.
-func explainOldNode(ctx context.Context, client *kgo.Client, err error) error {
-	if err == nil || !strings.Contains(err.Error(), "broker is too old") {
-		return err
-	}
-	cluster, unknown := admin.NewClient(client).DescribeCluster(ctx)
-	if unknown != nil {
-		return err
-	}
-	if older := summarize(cluster, nil).nodesBelow(int16(message.Level2)); len(older) > 0 && cluster.Level != 0 {
-		return fmt.Errorf("the release on %s is older: upgrade or remove it first (%w)", nodeNames(older), err)
-	}
-	return err
 }
 
 func (p *clusterState) nodesWhere(is func(*admin.Node) bool) (nodes []int32) {

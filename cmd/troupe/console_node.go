@@ -58,8 +58,8 @@ func (c ownCluster) Entry(context.Context) (entry console.Entry, err error) {
 	if why := c.port.Unready(); why != "" {
 		err = fmt.Errorf("the node is not ready: %s", why)
 	}
-	return console.Entry{TakesPasswords: c.port.TakesPasswords(), Advice: c.port.Advice(), IsPublic: c.port.IsPublic(),
-		OlderNodes: c.port.OlderNodes()}, err
+	return console.Entry{TakesPasswords: c.port.TakesPasswords(), Advice: c.port.Advice(),
+		IsPublic: c.port.IsPublic()}, err
 }
 
 // Identify implements console.Cluster.

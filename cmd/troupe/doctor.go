@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/docs"
+	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
@@ -46,6 +48,9 @@ Advice on features that the cluster does not use is no finding.`,
 			}
 			defer client.Close()
 			d := admin.NewClient(client).Diagnose(c.Context(), admin.DiagnoseOptions{Flags: connectionFlags(c)})
+			if errors.Is(d.Err, level.ErrTooOld) {
+				return d.Err
+			}
 			if d.Err != nil && d.Findings[0].Kind == admin.FindingNoBroker {
 				remedy, certain := refusalRemedy(client, d.Err)
 				if certain {

@@ -128,9 +128,6 @@ func (m *mirrorCreation) checkFlags() error {
 }
 
 func (m *mirrorCreation) create(name string) error {
-	if err := m.checkUserLevel(); err != nil {
-		return err
-	}
 	m.definition.Source = m.source.properties
 	m.definition.BytesPerSecond = *cmp.Or(m.source.bytesPerSecond, new(int64))
 	job := protocol.MirrorJob{Op: protocol.MirrorCreate, Mirror: name, Definition: &m.definition, DryRun: true}

@@ -1,17 +1,14 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/apps/mirror/rights"
 	"github.com/troupe-broker/troupe/internal/protocol"
-	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
 // addUserFlags adds those for the users of a new mirror.
@@ -55,18 +52,4 @@ func addRename(d *protocol.MirrorDefinition, pair string) error {
 	}
 	d.RenameUsers[old] = next
 	return nil
-}
-
-// checkUserLevel refuses the flags for a cluster of release 0.4.0, which would ignore them.
-func (m *mirrorCreation) checkUserLevel() error {
-	if !m.definition.CopyUsers && len(m.definition.RenameUsers) == 0 {
-		return nil
-	}
-	return m.withOperator(m.c.Context(), func(client *admin.Client) error {
-		cluster, err := client.DescribeCluster(m.c.Context())
-		if err == nil && cluster.Level < int16(message.Level5) {
-			return errors.New("--copy-users and --rename-user need feature level 5: see 'troupe cluster upgrade'")
-		}
-		return err
-	})
 }

@@ -34,7 +34,7 @@ func newTopicDelete() *cobra.Command {
 		Long: `Delete topics.
 
 The records stay on disk until the topic is purged, and until then 'troupe topic undelete' brings it back. That
-lasts for deleted.topic.retention.ms: a day in a new cluster, and no time at all in an upgraded one.
+lasts for deleted.topic.retention.ms, a day by default.
 
 --purge deletes the topic of that name for good. If there is none, it purges the deleted topic that had the name.`,
 		Example: "  troupe topic delete orders\n  troupe topic delete orders --purge",

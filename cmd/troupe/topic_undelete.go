@@ -72,7 +72,6 @@ const staysDeleted = "it stays deleted: to keep all records, add --config retent
 
 func (u *topicUndeletion) run(c *cobra.Command, a *admin.Client, names []string) error {
 	all := []admin.Undeleted{}
-	u.options.RefuseExpiry = !u.yes && !printsToTerminal(c)
 	err := reportEach(c, names, func(name string) error {
 		if !u.isConfirmed(c, a, name) {
 			return errors.New(staysDeleted)
@@ -130,8 +129,6 @@ func explainDeletedError(name string, err error) error {
 	case errors.Is(err, admin.ErrNoDeletedTopic):
 		return fmt.Errorf("%w: see 'troupe topic list --deleted'. A topic is kept for deleted.topic.retention.ms, "+
 			"or until a disk runs short; after that, only a backup has it", err)
-	case errors.Is(err, admin.ErrWouldExpire):
-		return fmt.Errorf("%w, so %s", err, staysDeleted)
 	case errors.Is(err, admin.ErrGroupHasMembers):
 		return fmt.Errorf("%w, or use --force", err)
 	case errors.Is(err, kerr.TopicAlreadyExists):

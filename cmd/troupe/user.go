@@ -106,7 +106,7 @@ func newUserDelete() *cobra.Command {
 	c := &cobra.Command{
 		Use: "delete NAME...", Short: "Delete users", Args: cobra.MinimumNArgs(1),
 		Long: `Delete users. They cannot log in any more, and their delegation tokens are revoked. Their ACLs are kept.
-Their open Kafka connections end if deleted.user.disconnect.enable is true, as in a new cluster.
+Their open Kafka connections end, unless deleted.user.disconnect.enable is false.
 
 For a name without a password in the cluster, such as that of a certificate, the command revokes the delegation tokens.`,
 		Example: `  troupe user delete anna

@@ -80,8 +80,8 @@ func (m *BalanceMove) added() []int32 {
 // PlanBalance returns what [Client.Balance] would do now. It changes nothing. Moves in progress
 // count as done.
 //
-// It needs DESCRIBE and DESCRIBE_CONFIGS on all topics and on the cluster. For Kafka and below
-// feature level 3 the error is [ErrNotReported].
+// It needs DESCRIBE and DESCRIBE_CONFIGS on all topics and on the cluster. For Kafka the error is
+// [ErrNotReported].
 func (c *Client) PlanBalance(ctx context.Context, options BalanceOptions) (*BalancePlan, error) {
 	state, err := c.describeBalance(ctx)
 	if err != nil {

@@ -29,9 +29,6 @@ const (
 	throttledRateSetting   = "balance.throttled.rate"
 )
 
-// balanceLevel is the feature level of these settings.
-const balanceLevel = 3
-
 // balanceState is the cluster with the settings of a balance.
 type balanceState struct {
 	*Cluster
@@ -61,8 +58,8 @@ func (c *Client) describeBalance(ctx context.Context) (*balanceState, error) {
 		return nil, err
 	case cluster.Controller < 0:
 		return nil, refuse(ErrUnsettled, "there is no controller")
-	case cluster.Level < balanceLevel:
-		return nil, refuse(ErrNotReported, "a balance needs a cluster of Troupe at feature level %d", balanceLevel)
+	case cluster.Level == 0:
+		return nil, refuse(ErrNotReported, "a balance needs a cluster of Troupe")
 	}
 	settings, failures := make([]settingMap, len(cluster.Nodes)), make([]error, len(cluster.Nodes))
 	var asked panics.Group

@@ -94,6 +94,9 @@ func (c *Client) DescribeCluster(ctx context.Context) (*Cluster, error) {
 		}
 		p.Nodes = append(p.Nodes, m)
 	}
+	if err := p.loadLevels(cluster); err != nil {
+		return nil, err
+	}
 	list, err := allPartitions(ctx, from)
 	if err != nil {
 		return nil, err
@@ -108,7 +111,6 @@ func (c *Client) DescribeCluster(ctx context.Context) (*Cluster, error) {
 		p.findUnreachable(ctx, c.kafka)
 	}
 	p.loadCordoned(ctx, c.kafka)
-	p.loadLevels(ctx, c.kafka, cluster)
 	return p, nil
 }
 

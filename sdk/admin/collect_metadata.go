@@ -144,7 +144,7 @@ func movesRequest() *kmsg.ListPartitionReassignmentsRequest {
 func (m *metadata) addMoves(r *kmsg.ListPartitionReassignmentsResponse) {
 	var placements protocol.Placements
 	encoded, _ := protocol.Field(&r.UnknownTags, protocol.PlacementTag)
-	_ = json.Unmarshal(encoded, &placements) // Kafka and older releases send none
+	_ = json.Unmarshal(encoded, &placements) // Kafka sends none
 	m.eachLog(placements.Explicit, func(l *Log) { l.Explicit = true })
 	m.eachLog(placements.Repairing, func(l *Log) { l.Repairing = true })
 	for _, t := range r.Topics {

@@ -72,7 +72,7 @@ func askQuorum(ctx context.Context, c *Client, q protocol.DeletedQuery) (protoco
 }
 
 // DeletedTopicRetention returns for how long a deleted topic can be undeleted. It is 0 if deletions
-// are final, as in Kafka and older releases.
+// are final, as in Kafka.
 func (c *Client) DeletedTopicRetention(ctx context.Context) (time.Duration, error) {
 	reply, err := askAboutDeleted(ctx, c.kafka, protocol.DeletedQuery{Retention: true})
 	if errors.Is(err, ErrNotReported) {
@@ -82,7 +82,7 @@ func (c *Client) DeletedTopicRetention(ctx context.Context) (time.Duration, erro
 }
 
 // DeletedTopics returns the deleted topics that the user may describe, the oldest deletion first.
-// Several can have had the same name. For Kafka and older releases the error is [ErrNotReported].
+// Several can have had the same name. For Kafka the error is [ErrNotReported].
 func (c *Client) DeletedTopics(ctx context.Context, options DeletedOptions) ([]DeletedTopic, error) {
 	filter := protocol.DeletedFilter{Name: options.Name}
 	reply, err := askQuorum(ctx, c, protocol.DeletedQuery{List: &filter})

@@ -50,7 +50,7 @@ func (f *clusterFacts) diagnose() Diagnosis {
 		checks = append(checks, f.checkPresence, f.checkQuorum, f.checkVersions, f.checkLeaders, f.checkISR, f.checkPlacement,
 			f.checkRacks, f.checkSettings, f.checkMoves, f.checkHotPartitions, f.checkPartitionSkew, f.checkMirrors)
 		checks = append(checks, f.checkStateTopics, f.checkExpiredOnArrival, f.checkGroupRules)
-		advice = slices.Concat(f.adviseOnDefaults(), f.adviseOnUnsignedTokens(), f.adviseOnGroupRules(),
+		advice = slices.Concat(f.adviseOnUnsignedTokens(), f.adviseOnGroupRules(),
 			f.adviseOnCrossRackTraffic())
 	}
 	checks = append(checks, f.checkDisks, f.checkDamage, f.checkCertificates, f.checkClocks, f.checkPorts, f.checkUploads,

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/client/panics"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/protocol"
@@ -164,7 +165,7 @@ func skipReason(err error) string {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		return "this user lacks DESCRIBE_CONFIGS on some topics"
 	case errors.Is(err, ErrNotReported):
-		return "Kafka and older releases do not report them"
+		return "Kafka does not report them"
 	case errors.Is(err, context.DeadlineExceeded):
 		return "no answer in time"
 	}
@@ -224,8 +225,8 @@ func (f *clusterFacts) loadCluster(ctx context.Context, c *Client) error {
 	if errors.Is(f.quorumErr, context.DeadlineExceeded) { // a frozen controller may be gone now
 		f.Cluster, f.quorumErr = c.describeAfterElection(ctx)
 	}
-	if f.quorumErr == nil {
-		return nil
+	if f.quorumErr == nil || errors.Is(f.quorumErr, level.ErrTooOld) {
+		return f.quorumErr
 	}
 	seeds, _ := c.kafka.OptValue(kgo.SeedBrokers).([]string)
 	return c.withConnection(ctx, seeds[0], func(ctx context.Context, to kmsg.Requestor) error {

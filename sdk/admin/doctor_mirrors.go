@@ -16,9 +16,6 @@ import (
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
-// mirrorLevel is the feature level from which a cluster can have mirrors.
-const mirrorLevel = 4
-
 // Thresholds of the findings about mirrors.
 const (
 	// A lag is a finding from mirrorBehind on, if it has not shrunk over mirrorTrendMin.
@@ -31,7 +28,7 @@ const (
 // gatherMirrors asks only a cluster that can have mirrors. The level is unknown to a user who may
 // not describe the cluster. It does not wait for a request that outlasts its context.
 func (c *Client) gatherMirrors(ctx context.Context, cluster *Cluster) ([]protocol.MirrorStatus, error) {
-	if cluster.Level < mirrorLevel {
+	if cluster.Level == 0 {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)

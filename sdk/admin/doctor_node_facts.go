@@ -20,12 +20,10 @@ import (
 type nodeFacts struct {
 	silence  error // nil: it answers
 	settings settingMap
-	// unchosenDefaults name the safeDefaults that are off by default.
-	unchosenDefaults []string
-	dirs             []logDir
-	sizes            map[partitionRef]int64 // nil: unknown
-	vitals           *NodeVitals            // nil: unknown
-	skipped          []SkippedCheck
+	dirs     []logDir
+	sizes    map[partitionRef]int64 // nil: unknown
+	vitals   *NodeVitals            // nil: unknown
+	skipped  []SkippedCheck
 	// reportErr is why vitals is nil.
 	reportErr error
 }
@@ -88,15 +86,11 @@ func (n *nodeFacts) load(ctx context.Context, to kmsg.Requestor, id int32) error
 	wanted := []string{replicationOf(""), replicationOf(groupStateTopic), replicationOf(txnStateTopic),
 		replicationOf(shareStateTopic), "auto.leader.rebalance.enable", "leader.replication.throttled.rate",
 		"follower.replication.throttled.rate", lastBackupSetting, preferredRacksSetting, rackRepairSetting}
-	for _, d := range safeDefaults {
-		wanted = append(wanted, d.setting)
-	}
 	settings, err := describeSettings(ctx, to, kmsg.ConfigResourceTypeBroker, []string{name}, wanted...)
 	if settings == nil {
 		return err
 	}
 	n.settings = settings[name]
-	n.unchosenDefaults = unchosenDefaults(ctx, to, name, n.settings)
 	if err != nil {
 		reason := skipReason(err)
 		if errors.Is(err, kerr.ClusterAuthorizationFailed) {

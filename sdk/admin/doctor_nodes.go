@@ -236,7 +236,7 @@ func (f *clusterFacts) checkVersions() []Finding {
 		if m.State == Gone {
 			continue
 		}
-		release := fmt.Sprintf("%s (feature level %d)", cmp.Or(m.Version, "an older release"), m.Level)
+		release := fmt.Sprintf("%s (feature level %d)", cmp.Or(m.Version, "an unknown release"), m.Level)
 		releases[release] = append(releases[release], m.ID)
 		newest = max(newest, m.Level)
 		if m.Hold > 0 {

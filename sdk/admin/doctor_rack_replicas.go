@@ -146,9 +146,6 @@ func (c rackChecks) withRepair(found Finding, set partitionSet) Finding {
 		return found
 	case f.Level == 0:
 		found.Remedy = "Move a replica to another rack:"
-	case f.Level < rackLevel:
-		found.Remedy = fmt.Sprintf("The cluster repairs this by itself from feature level %d on. Finish the upgrade (docs/operate/upgrade.md), "+
-			"or move a replica to another rack:", rackLevel)
 	case strings.EqualFold(f.clusterSetting(rackRepairSetting), "false"):
 		found.Remedy = "Rack repair is disabled. Enable it:"
 		found.Commands = []string{f.command("config set broker", []string{"default", rackRepairSetting + "=true"})}

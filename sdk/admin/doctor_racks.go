@@ -9,9 +9,6 @@ import (
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
-// rackLevel is the feature level of the release that spreads voters and replicas by itself.
-const rackLevel = 4
-
 // rackChecks judges a cluster whose nodes have racks.
 type rackChecks struct {
 	facts *clusterFacts
@@ -166,11 +163,8 @@ func (c rackChecks) checkVoters() []Finding {
 			Summary:  fmt.Sprintf("The loss of %s would stop the whole cluster.", racksInWords([]string{rack})),
 			Evidence: []string{fmt.Sprintf("Of the %d voters of the metadata quorum, %d are there: %s.", all, len(voters), nodesInWords(voters))},
 			Remedy:   "The controller picks voters in the other racks once their nodes have caught up. If this persists, see its log."}
-		switch {
-		case f.Level == 0:
-			found.Remedy = "Move a controller to another rack. Troupe does that by itself from release 0.4.0 on."
-		case slices.ContainsFunc(f.Nodes, func(m Node) bool { return m.State != Gone && m.Level < rackLevel }):
-			found.Remedy = "Voters are spread over the racks once all nodes run release 0.4.0 or newer. Finish the upgrade: see docs/operate/upgrade.md."
+		if f.Level == 0 {
+			found.Remedy = "Move a controller to another rack. Troupe does that by itself."
 		}
 		return []Finding{found}
 	}

@@ -30,8 +30,6 @@ func TestDiagnoseRacks(t *testing.T) {
 		{"a fourth node", inRacks("abca"), "", ""},
 		{"five nodes", inRacks("abcab"), "", ""},
 		{"half of the voters", inRacks("abca", fourthVotes), "warning rack-majority", "Of the 4 voters of the metadata quorum, 2 are there: nodes 1 and 4"},
-		{"half of the voters in an upgrade", inRacks("abca", fourthVotes, atLevel(3), func(f *clusterFacts) { f.Node(2).Level = 3 }),
-			"warning rack-majority, notice mixed-versions", "once all nodes run release 0.4.0"},
 		{"a rack is down", inRacks("abca", fourthVotes, func(f *clusterFacts) {
 			f.Node(3).State = Fenced
 			f.setTestISR(1, 2)
@@ -60,7 +58,6 @@ func TestDiagnoseReplicasInRacks(t *testing.T) {
 		}), "warning crowded-rack", "under way: 1 partition is moving"},
 		{"the repair is off", inRacks("abca", crowded, withClusterSetting(rackRepairSetting, "false")), "warning crowded-rack",
 			"troupe config set broker default rack.repair.enable=true"},
-		{"the level holds it", inRacks("abca", crowded, atLevel(3)), "warning crowded-rack", "x/0 x/1 --to 1,3,2"},
 		{"Kafka", inRacks("abca", crowded, atLevel(0)), "warning crowded-rack", "Move a replica to another rack: [troupe partition move"},
 		{"an explicit placement", inRacks("abca", crowded, func(f *clusterFacts) { f.Partitions[7].Explicit = true }),
 			"warning crowded-rack, warning crowded-rack", "troupe partition release x/1 -b a:1"},

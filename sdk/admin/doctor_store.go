@@ -211,7 +211,7 @@ func isSameStore(a, b *vitals.Store) bool {
 func (f *clusterFacts) checkObjects() []Finding {
 	found := Finding{Kind: FindingDamagedObject, Severity: SeverityCritical,
 		Summary: "Objects in the store are damaged or missing, so their records cannot be read.",
-		Remedy: "From feature level 6 on, a replica that has all records of an object uploads it again. " +
+		Remedy: "A replica that has all records of an object uploads it again. " +
 			"If this finding lasts for more than a minute, restore the objects from an earlier version or a copy " +
 			"of the bucket. Otherwise move consumers past the offsets; a backup may still have the records."}
 	var ranges []vitals.DamagedRange

@@ -19,7 +19,8 @@ var factsTime = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // healthyFacts returns three nodes with the topic orders, whose six partitions are spread evenly.
 func healthyFacts() *clusterFacts {
-	f := &clusterFacts{Cluster: &Cluster{Controller: 1, Level: 3}, flags: []string{"-b", "a:1"}, nodes: map[int32]nodeFacts{},
+	f := &clusterFacts{Cluster: &Cluster{Controller: 1, Level: 8}, flags: []string{"-b", "a:1"},
+		nodes: map[int32]nodeFacts{},
 		topics: map[string]settingMap{}}
 	for _, role := range []Role{Leader, Voter, Voter} {
 		f.addTestNode(role)
@@ -35,7 +36,8 @@ func healthyFacts() *clusterFacts {
 
 func (f *clusterFacts) addTestNode(role Role) {
 	id := int32(len(f.Nodes) + 1)
-	f.Nodes = append(f.Nodes, Node{ID: id, Address: fmt.Sprint("n:", id), State: Alive, Role: role, Version: "0.3.0", Level: 3})
+	f.Nodes = append(f.Nodes, Node{ID: id, Address: fmt.Sprint("n:", id), State: Alive, Role: role,
+		Version: "0.8.0", Level: 8})
 	f.nodes[id] = nodeFacts{settings: settingMap{"default.replication.factor": "3"}, sizes: map[partitionRef]int64{},
 		vitals: &NodeVitals{ID: id, Clock: factsTime, Report: vitals.Report{Disk: vitals.Disk{Path: "/data", Size: 200 << 30, Free: 100 << 30}}}}
 }
@@ -137,16 +139,16 @@ func TestDiagnoseNodes(t *testing.T) {
 		{"no election", func(f *clusterFacts, _ *NodeVitals) { f.Controller = -1 }, "critical no-majority", "elected no leader"},
 		{"two voters", func(f *clusterFacts, _ *NodeVitals) { f.Node(3).Role = Observer }, "warning fragile-quorum", "2 voters"},
 		{"an upgrade", func(f *clusterFacts, _ *NodeVitals) {
-			f.Node(2).Version = ""
-			f.Node(2).Level = 2
+			f.Node(2).Version = "0.7.0"
+			f.Node(2).Level = 7
 		},
-			"notice mixed-versions", "an older release (feature level 2) on node 2"},
+			"notice mixed-versions", "0.7.0 (feature level 7) on node 2"},
 		{"a held level", func(f *clusterFacts, _ *NodeVitals) {
-			f.Level = 2
-			f.Node(1).Hold = 2
+			f.Level = 7
+			f.Node(1).Hold = 7
 		}, "notice level-held",
 			"troupe cluster upgrade -b a:1"},
-		{"a hold after the upgrade", func(f *clusterFacts, _ *NodeVitals) { f.Node(1).Hold = 2 }, "", ""},
+		{"a hold after the upgrade", func(f *clusterFacts, _ *NodeVitals) { f.Node(1).Hold = 7 }, "", ""},
 	})
 }
 

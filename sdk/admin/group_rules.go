@@ -53,7 +53,7 @@ func groupMatchingOf(reports []*NodeVitals) GroupMatching {
 	case len(without) > 0 && len(without) == len(reports):
 		return GroupMatching{IsOff: true, Gap: "no node reads groups from signed tokens (" + groupsClaimSetting + ")"}
 	case len(without) > 0:
-		return GroupMatching{Gap: fmt.Sprintf("logins at %s get no groups (an older release, or no %s)",
+		return GroupMatching{Gap: fmt.Sprintf("logins at %s get no groups (no %s)",
 			nodesInWords(without), groupsClaimSetting)}
 	case len(ports) > 0:
 		return GroupMatching{Gap: fmt.Sprintf("tokens give no groups at %s (%s)", text.List(ports), groupsClaimSetting)}

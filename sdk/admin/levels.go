@@ -1,12 +1,11 @@
 package admin
 
 import (
-	"context"
 	"encoding/json"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
@@ -18,17 +17,12 @@ func describeClusterRequest() *kmsg.DescribeClusterRequest {
 	return q
 }
 
-// loadLevels reads the releases of the nodes from a response. Older nodes do not send them, so the
-// other nodes are asked then.
-func (p *Cluster) loadLevels(ctx context.Context, client *kgo.Client, r *kmsg.DescribeClusterResponse) {
+// loadLevels reads the releases of the nodes from a response, and refuses a Troupe that is too old.
+// Kafka sends none.
+func (p *Cluster) loadLevels(r *kmsg.DescribeClusterResponse) error {
 	levels := levelsIn(r)
-	for _, m := range p.Nodes {
-		if levels == nil && m.State == Alive {
-			levels = levelsIn(describeClusterAt(ctx, client, m.Address))
-		}
-	}
 	if levels == nil {
-		return
+		return nil
 	}
 	p.Level = levels.Level
 	for i := range p.Nodes {
@@ -39,6 +33,7 @@ func (p *Cluster) loadLevels(ctx context.Context, client *kgo.Client, r *kmsg.De
 		m.Hold = release.Hold
 		m.Probation = levels.Probations[m.ID]
 	}
+	return level.Check(p.Level)
 }
 
 // levelsIn returns the levels in a response; nil if it has none, or is nil.

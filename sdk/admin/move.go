@@ -38,7 +38,7 @@ type MoveOptions struct {
 // StartMoves starts moves and returns a result for each, in the same order. The new replicas catch
 // up first, then the old ones are removed. A move replaces one in progress.
 //
-// From feature level 4 on, the partitions become [Partition.Explicit].
+// In Troupe, the partitions become [Partition.Explicit].
 //
 // The error is that of the request as a whole. Each result has it too.
 func (c *Client) StartMoves(ctx context.Context, moves []Move, options MoveOptions) ([]MoveResult, error) {
@@ -47,7 +47,7 @@ func (c *Client) StartMoves(ctx context.Context, moves []Move, options MoveOptio
 
 // ReleasePartitions ends the explicit placement of partitions, so that the rack repair may move
 // them again. It moves nothing itself. Only Topic and Partition of each count. Results and error
-// are as for [Client.StartMoves]; for Kafka and older releases it is [ErrNotReported].
+// are as for [Client.StartMoves]; for Kafka it is [ErrNotReported].
 func (c *Client) ReleasePartitions(ctx context.Context, partitions []Partition) ([]MoveResult, error) {
 	moves := make([]Move, len(partitions))
 	for i, s := range partitions {
@@ -103,7 +103,7 @@ func refusedMovesIn(r *kmsg.AlterPartitionAssignmentsResponse, intent string) (m
 		return nil, &kadm.ErrAndMessage{Err: err, ErrMessage: stringOrEmpty(r.ErrorMessage)}
 	}
 	if _, isKnown := protocol.Field(&r.UnknownTags, protocol.PlacementTag); !isKnown && intent == protocol.ReleasePartitions {
-		return nil, refuse(ErrNotReported, "only a cluster of Troupe at feature level 4 has explicit placements")
+		return nil, refuse(ErrNotReported, "only a cluster of Troupe has explicit placements")
 	}
 	refusals := map[partitionRef]error{}
 	for _, t := range r.Topics {

@@ -20,7 +20,7 @@ type Partition struct {
 	ISR       []int32 `json:"isr"`                // the replicas in sync
 	Adding    []int32 `json:"adding,omitempty"`   // by a move in progress
 	Removing  []int32 `json:"removing,omitempty"` // by a move in progress
-	// Explicit is set if an operator has named the replicas, at feature level 4 or later. The rack
+	// Explicit is set if an operator has named the replicas. The rack
 	// repair does not move them until [Client.ReleasePartitions].
 	Explicit bool `json:"explicit,omitempty"`
 	// Repairing is set if the move in progress is the cluster's own, for a better spread over racks.

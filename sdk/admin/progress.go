@@ -123,7 +123,7 @@ func assumedInterval(g *groupFacts, b *partitionBacklog) time.Duration {
 }
 
 // loadWaits adds what the coordinators' nodes have measured, for groups with a lag or with deleted
-// records. Kafka and release 0.3.0 answer without it.
+// records. Kafka answers without it.
 func (in *inquiry) loadWaits(ctx context.Context, groups []*groupFacts, backlogs [][]*partitionBacklog) {
 	names, bytes := map[int32][]string{}, map[int32]int{}
 	for i, g := range groups {

@@ -33,7 +33,7 @@ type QueueCreation struct {
 // locks alive, and holds back retention for its unfinished jobs.
 //
 // It validates everything before its first change, and adds only what is missing. So any number of
-// programs can call it, also while workers run. It needs Troupe at feature level 5.
+// programs can call it, also while workers run. It needs Troupe.
 //
 // It refuses to run the finished jobs of a deleted queue again: see [Client.DeleteQueue].
 func (c *Client) CreateQueue(ctx context.Context, name string, o CreateQueueOptions) (*QueueCreation, error) {

@@ -80,8 +80,7 @@ func (c *Client) RetryJobs(ctx context.Context, group string, o JobOptions) (Job
 	return c.changeJobs(ctx, group, protocol.RetryJobs, o)
 }
 
-var errNoQueueChanges = refuse(kerr.UnsupportedVersion,
-	"changing a running queue needs Troupe at feature level 5: this is Kafka or an older release")
+var errNoQueueChanges = refuse(kerr.UnsupportedVersion, "changing a running queue needs Troupe: this is Kafka")
 
 // changeJobs repeats a request that is unfinished, as long as it makes progress.
 func (c *Client) changeJobs(ctx context.Context, group string, action protocol.QueueAction, o JobOptions) (

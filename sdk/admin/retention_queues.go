@@ -13,9 +13,6 @@ import (
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
-// keptJobsLevel is the feature level from which retention waits for queues.
-const keptJobsLevel = 5
-
 // findQueues notes the share groups that do not simply lose their records. A group whose settings
 // cannot be read counts as losing them.
 func (p *RetentionPreview) findQueues(ctx context.Context, s *Survey) {
@@ -30,7 +27,7 @@ func (p *RetentionPreview) findQueues(ctx context.Context, s *Survey) {
 		return
 	}
 	cluster, _ := describeClusterRequest().RequestWith(ctx, s.Source())
-	if levels := levelsIn(cluster); levels == nil || levels.Level < keptJobsLevel {
+	if levelsIn(cluster) == nil { // Kafka's retention waits for no queue
 		return
 	}
 	settings, _ := describeSettings(ctx, s.Source(), kmsg.ConfigResourceTypeGroupConfig, names,

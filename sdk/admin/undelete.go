@@ -9,13 +9,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
-// ErrWouldExpire is the refusal for [UndeleteOptions.RefuseExpiry].
+// ErrWouldExpire is never returned, since retention pauses for an undeleted topic.
 var ErrWouldExpire = errors.New("retention would delete old records at once")
 
 // UndeleteOptions are the options of [Client.UndeleteTopic].
@@ -31,8 +29,7 @@ type UndeleteOptions struct {
 	SkipRules bool
 	// Force undeletes although running consumers may have positions in a later topic of that name.
 	Force bool
-	// RefuseExpiry returns [ErrWouldExpire] if records would expire at once by their age, because
-	// retention cannot pause below feature level 7.
+	// RefuseExpiry has no effect, since retention pauses for an undeleted topic.
 	RefuseExpiry bool
 	// DryRun only checks and reports.
 	DryRun bool
@@ -93,12 +90,8 @@ func (c *Client) UndeleteTopic(ctx context.Context, name string, options Undelet
 	u := Undeleted{Name: q.Name, Topic: t}
 	var byAge int64
 	u.Expired, byAge = countExpired(ctx, c, t, reply, 0)
-	isRefused, err := u.planPause(ctx, c, &q, reply.RetentionMillis, byAge)
-	if err != nil {
+	if err := u.planPause(ctx, c, &q, reply.RetentionMillis, byAge); err != nil {
 		return Undeleted{}, err
-	}
-	if isRefused && byAge > 0 && options.RefuseExpiry {
-		return Undeleted{}, ErrWouldExpire
 	}
 	if !options.DryRun {
 		q.DryRun = false
@@ -125,27 +118,23 @@ func neededPause(ctx context.Context, c *Client, t DeletedTopic, name string, li
 }
 
 // planPause adds retention.paused.until to a dry run that has passed, if that is needed.
-func (u *Undeleted) planPause(ctx context.Context, c *Client, q *protocol.Undelete,
-	limitMillis, byAge int64) (isRefused bool, err error) {
+func (u *Undeleted) planPause(ctx context.Context, c *Client, q *protocol.Undelete, limitMillis, byAge int64) error {
 	if _, isChosen := q.Settings[protocol.RetentionPausedUntil]; isChosen {
-		return false, nil
+		return nil
 	}
 	pause := neededPause(ctx, c, u.Topic, q.Name, limitMillis, byAge)
 	if pause == 0 {
-		return false, nil
+		return nil
 	}
 	end, paused := time.Now().Add(pause).Truncate(time.Second), *q
 	paused.Settings = map[string]string{protocol.RetentionPausedUntil: protocol.PauseEnd(end)}
 	maps.Copy(paused.Settings, q.Settings)
-	_, err = askQuorum(ctx, c, protocol.DeletedQuery{Undelete: &paused})
-	if errors.Is(err, kerr.InvalidConfig) || errors.Is(err, kerr.PolicyViolation) {
-		return true, nil // release 0.6.0 lacks the setting, and a held level refuses it
-	}
+	_, err := askQuorum(ctx, c, protocol.DeletedQuery{Undelete: &paused})
 	if err == nil {
 		*q = paused
 		u.KeptUntil = end.UTC()
 	}
-	return false, err
+	return err
 }
 
 // checkConsumers looks for groups that are running on the name under which a topic returns. Most

@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
-// ErrNotReported is the error for Kafka and for older releases, which report no vitals and no
+// ErrNotReported is the error for Kafka, which reports no vitals and no
 // history.
 var ErrNotReported = errors.New("the node does not report this")
 

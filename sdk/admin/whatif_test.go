@@ -18,12 +18,10 @@ func rackedFacts(racks string) *clusterFacts {
 }
 
 func (f *clusterFacts) setTestRacks(racks string) {
-	f.Level = rackLevel
 	for i, rack := range racks {
 		if i >= len(f.Nodes) {
 			f.addTestNode(Observer)
 		}
-		f.Nodes[i].Level = rackLevel
 		f.Nodes[i].Rack = strings.Trim(string(rack), "-")
 	}
 }

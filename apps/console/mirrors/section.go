@@ -57,7 +57,7 @@ func load(r *web.Request, name string) (all []protocol.MirrorStatus, mayChange b
 	}
 	all, err = mirrors.NewClient(r.User.Kafka).LastStatus(r.Context(), name)
 	if errors.Is(err, mirrors.ErrUnsupported) || errors.Is(err, kerr.UnsupportedVersion) {
-		err = web.Errorf(http.StatusNotImplemented, "This cluster has no mirrors. They need Troupe with feature level 4 on all nodes.")
+		err = web.Errorf(http.StatusNotImplemented, "This cluster has no mirrors. They need Troupe.")
 	}
 	return all, mayChange, err
 }

@@ -53,8 +53,8 @@ type Consumer struct {
 	isClosed bool
 }
 
-// NewConsumer takes the name under which Use reports the consumer. like has the decompressor and the
-// retry backoff that the consumer's client would have otherwise. It may be closed.
+// NewConsumer takes the name under which Use reports the consumer. like has the decompressor and
+// the retry backoff that the consumer's client would have otherwise. It may be closed.
 func NewConsumer(name string, like *kgo.Client) *Consumer {
 	return &Consumer{budget: process, decompressor: decompressorOf(like), account: account{name: name},
 		backoff: like.OptValue(kgo.RetryBackoffFn).(func(int) time.Duration), wasCut: map[partitionID]bool{}}

@@ -73,8 +73,8 @@ func (c cluster) readGroup(ctx context.Context, f *facts) (err error) {
 		return err
 	}
 	if f.inForce[protocol.QueueHoldsRetention] == "" {
-		return refuse(kerr.UnsupportedVersion, "creating a queue needs Troupe at feature level 5: "+
-			"this is Kafka or an older release, which lacks %s", protocol.QueueHoldsRetention)
+		return refuse(kerr.UnsupportedVersion, "creating a queue needs Troupe: this is Kafka, which lacks %s",
+			protocol.QueueHoldsRetention)
 	}
 	described, err := (&kmsg.ShareGroupDescribeRequest{GroupIDs: []string{name}}).RequestWith(ctx, c.kafka)
 	for i := 0; err == nil && i < len(described.Groups); i++ {
