@@ -144,7 +144,8 @@ func TestCutsCauseNoPauseAndNoError(t *testing.T) {
 	like := b.NewClient(t, kgo.RetryBackoffFn(func(int) time.Duration { return 3 * time.Second }))
 	c := bounded.NewConsumer("slow", like)
 	// With this minimum, each response has more batches than the consumer decodes.
-	kafka := b.NewClient(t, append(c.Options(), broker.FromStart("t", 1), kgo.FetchMinBytes(2*kib))...)
+	kafka := b.NewClient(t, append(c.Options(), broker.FromStart("t", 1), kgo.FetchMinBytes(2*kib),
+		kgo.FetchMaxWait(50*time.Millisecond))...)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	readUntil := func(offset int64) {
