@@ -20,7 +20,7 @@ var factsTime = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 // healthyFacts returns three nodes with the topic orders, whose six partitions are spread evenly.
 func healthyFacts() *clusterFacts {
 	f := &clusterFacts{Cluster: &Cluster{Controller: 1, Level: 8}, flags: []string{"-b", "a:1"},
-		nodes: map[int32]nodeFacts{},
+		nodes:  map[int32]nodeFacts{},
 		topics: map[string]settingMap{}}
 	for _, role := range []Role{Leader, Voter, Voter} {
 		f.addTestNode(role)
@@ -172,6 +172,7 @@ func TestDiagnosePartitions(t *testing.T) {
 			f.topics["x"]["min.insync.replicas"] = "1"
 		}, "notice few-replicas", "[x has 2 replicas, and default.replication.factor is 3.]"},
 		{"one rack", func(f *clusterFacts, _ *NodeVitals) {
+			f.Level = 0 // Troupe moves the replicas by itself
 			f.addTestNode(Observer)
 			f.Node(1).Rack = "a"
 			f.Node(2).Rack = "a"
@@ -249,7 +250,7 @@ func TestMissingReportsAreNotChecked(t *testing.T) {
 	f.addVitals([]NodeVitals{{ID: 1, Err: ErrNotReported}, {ID: 2, Err: ErrNotReported}, {ID: 3, Err: kerr.ClusterAuthorizationFailed}}, nil)
 	f.skipUnknown()
 	got, _ := json.Marshal(f.diagnose())
-	for _, want := range []string{`"findings":[]`, `ports on nodes 1 and 2","reason":"Kafka and older`,
+	for _, want := range []string{`"findings":[]`, `ports on nodes 1 and 2","reason":"Kafka does not`,
 		`on node 3","reason":"this user lacks`} {
 		if !strings.Contains(string(got), want) {
 			t.Errorf("%s is not in %s", want, got)
