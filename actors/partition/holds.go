@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
-// holdsRefusedFor is how long a leader that had to resign takes no hold. Retention gets a turn
+// holdsRefusedFor is how long a leader takes no hold after a shortage. Retention gets a turn
 // meanwhile to make room on a full disk.
 const holdsRefusedFor = 10 * time.Minute
 
@@ -37,7 +37,10 @@ func (h *holding) all() removal.Holds {
 // holdLog carries out a step of a hold.
 func (p *Partition) holdLog(c stage.Context, m *message.HoldLog) {
 	serves := p.phase == open && p.viewPublished && p.replica.Leads()
-	if serves && m.Step == message.HoldBegin && p.holding == nil && c.Now().Sub(p.carried.resignedAt) >= holdsRefusedFor {
+	// A leader with a full disk resigns only if its followers have room, but it always asks them.
+	since := c.Now().Add(-holdsRefusedFor)
+	wasShort := p.carried.resignedAt.After(since) || (serves && p.roomPoll.BeganAfter(since))
+	if serves && m.Step == message.HoldBegin && p.holding == nil && !wasShort {
 		p.holding = new(holding)
 	}
 	h, answer := p.holding, &message.LogHeld{}

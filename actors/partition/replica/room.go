@@ -43,6 +43,9 @@ func (p *RoomPoll) Begin(l *message.Leadership, now time.Time) []message.NodeID 
 	return p.awaited
 }
 
+// BeganAfter reports whether the last poll is more recent than a time. A nil poll is not.
+func (p *RoomPoll) BeganAfter(t time.Time) bool { return p != nil && p.began.After(t) }
+
 // Waits reports whether answers are missing. A nil poll waits for none.
 func (p *RoomPoll) Waits() bool { return p != nil && len(p.awaited) > 0 }
 
