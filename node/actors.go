@@ -101,6 +101,7 @@ func Raise(s stage.Stage, p Parts) {
 			Directory:     p.Directory,
 			Contacts:      p.Contacts,
 			Cluster:       p.Cluster,
+			Release:       p.release(l),
 			Static:        p.Config.Values,
 			SnapshotBytes: l.Number("metadata.log.max.record.bytes.between.snapshots"),
 		})

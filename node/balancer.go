@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 )
 
@@ -58,7 +57,7 @@ func (n *Node) balancerObstacle() error {
 	switch img := n.currentImage(); {
 	case img == nil || img.Leader != n.config.ID:
 		return errNotTheLeader
-	case !img.Layers(n.config.ID, n.config.Values).Bool(setting.AutoBalance) || img.Level() < message.Level3:
+	case !img.Layers(n.config.ID, n.config.Values).Bool(setting.AutoBalance):
 		return ErrBalanceOff
 	}
 	return nil

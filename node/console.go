@@ -6,7 +6,6 @@ import (
 	nethttp "net/http"
 	"slices"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/transport/http"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/login"
@@ -98,21 +97,6 @@ func (p *ConsolePort) Unready() string {
 		return cmp.Or(n.http.Readiness().Unready, "starting")
 	}
 	return ""
-}
-
-// OlderNodes returns the other nodes whose release takes no connections of DialKafka.
-func (p *ConsolePort) OlderNodes() (ids []int32) {
-	img := p.node.currentImage()
-	if img == nil {
-		return nil
-	}
-	for _, id := range img.Lacking(message.Level3) {
-		if id != p.node.config.ID {
-			ids = append(ids, int32(id))
-		}
-	}
-	slices.Sort(ids)
-	return ids
 }
 
 // consoleURL returns the address at which a browser on this machine finds the console.

@@ -63,8 +63,7 @@ func (q *tunnelRequest) client() kafka.Direct {
 type tunnelReply struct {
 	// Refusal is empty if the connection is served.
 	Refusal string
-	// HasGroups confirms the request's groups. An older node ignores them, and would miss their
-	// denies. The reply is proof of its release, unlike the metadata just after a rollback.
+	// HasGroups confirms the request's groups. Nodes of the previous release require that.
 	HasGroups bool `json:",omitempty"`
 }
 
@@ -168,8 +167,6 @@ func (n *Node) openTunnel(ctx context.Context, to message.NodeID, client kafka.D
 		err = errors.New("it does not answer")
 	case err == nil && reply.Refusal != "":
 		err = errors.New(reply.Refusal)
-	case err == nil && client.Groups != nil && !reply.HasGroups:
-		err = errors.New("its release cannot apply the ACLs of your groups: upgrade it")
 	case err == nil:
 		return conn, nil
 	}

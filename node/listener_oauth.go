@@ -109,22 +109,14 @@ func (l Listener) tokens() vitals.TokenKind {
 }
 
 // checkUnsignedTokens returns an error if other machines can log in at a port with unsigned tokens,
-// and the setting for that has a value: "false", or none.
-func (c *Config) checkUnsignedTokens(value string, ports ...Listener) error {
-	for _, port := range ports {
+// and no setting allows that.
+func (c *Config) checkUnsignedTokens() error {
+	for _, port := range c.openListeners() {
 		allows, as := c.Layers().OfMechanism(port.Name, "oauthbearer", "sasl.oauthbearer.allow.unsigned.tokens")
-		if port.tokens() == vitals.UnsignedTokens && !port.isLocal() && strings.EqualFold(allows, value) {
+		if port.tokens() == vitals.UnsignedTokens && !port.isLocal() && !strings.EqualFold(allows, "true") {
 			return fmt.Errorf("%s at %s would take tokens without a signature, so everybody could log in as anybody: "+
 				"set sasl.oauthbearer.jwks.endpoint.url, or for a test %s=true", port.Name, port.Address, as)
 		}
 	}
 	return nil
-}
-
-// refuseUnsignedTokens ends the start in a new cluster. Only its metadata shows that it is new.
-func (n *Node) refuseUnsignedTokens() error {
-	if img := n.currentImage(); img != nil && !img.WasFounded07() {
-		return nil
-	}
-	return n.config.checkUnsignedTokens("", n.config.openListeners()...)
 }

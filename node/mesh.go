@@ -39,7 +39,7 @@ func (n *Node) openMesh(s *clusterInfo) error {
 		remembered = nil
 	}
 	o := mesh.Options{Node: n.config.ID, Cluster: s.Cluster, Listen: s.listen, Advertise: c.Advertise, Join: remembered.appendTo(s.join, own),
-		Secret: s.secret, Bulk: c.Bulk, TLS: c.TLS.Config(), Log: n.log, PeerLacks: n.peerLacks, PeerStops: n.peerStops, Tunnel: n.serveTunnel}
+		Secret: s.secret, Bulk: c.Bulk, TLS: c.TLS.Config(), Log: n.log, PeerStops: n.peerStops, Tunnel: n.serveTunnel}
 	o.Limits.WindowMax[message.Bulk] = int(shares.LinkWindow.Of(memory.Limit()))
 	_, _ = rand.Read(o.Incarnation[:]) // it never fails (crypto/rand)
 	o.Receive = func(l stage.Envelope) {
@@ -72,16 +72,6 @@ func (n *Node) currentImage() *image.Image {
 	}
 	img, _ := s.Published(message.BrokerAt(s.Node())).(*image.Image)
 	return img
-}
-
-// peerLacks reports whether another node is known to lack a feature level.
-func (n *Node) peerLacks(peer message.NodeID, level message.Level) bool {
-	img := n.currentImage()
-	if img == nil || img.Broker(peer) == nil {
-		return false
-	}
-	has := img.KnownLevelOf(img.Broker(peer))
-	return has != 0 && has < level
 }
 
 // peerStops reports whether the end of the link to another node is expected: that node or this one

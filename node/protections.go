@@ -32,7 +32,7 @@ func (c *Config) checkProtections(l setting.Layers) error {
 				port.Name, strings.ToLower(port.Name), mapped)
 		}
 	}
-	if err := cmp.Or(c.checkGroups(l), c.checkUnsignedTokens("false", c.openListeners()...)); err != nil {
+	if err := cmp.Or(c.checkGroups(l), c.checkUnsignedTokens()); err != nil {
 		return err
 	}
 	c.noteUnusedProtections(l)

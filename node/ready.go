@@ -97,6 +97,9 @@ func (n *Node) describeMissingController(img *image.Image) string {
 
 // startReadiness answers /readyz during the start.
 func (n *Node) startReadiness() http.Readiness {
+	if reason := n.floorReason.Load(); reason != nil && *reason != "" {
+		return http.Readiness{Unready: "waiting: " + *reason}
+	}
 	if missing := n.missingMajority(); missing != "" {
 		return http.Readiness{Unready: "starting: waiting for a majority of the metadata quorum: " + missing}
 	}

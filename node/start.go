@@ -101,7 +101,9 @@ type Node struct {
 	caughtUp atomic.Bool
 	// voidLease is the end of the lease that the node had when a majority was last missing.
 	voidLease atomic.Pointer[time.Time]
-	listeners []*kafka.Listener
+	// floorReason is set by waitForFloor.
+	floorReason atomic.Pointer[string]
+	listeners   []*kafka.Listener
 	// nats is the listener for NATS clients; nil if it is switched off.
 	nats    *nats.Listener
 	standby standby
@@ -199,9 +201,6 @@ func (n *Node) start() error {
 		return err
 	}
 	if err := n.saveClusterID(files, cluster.Format); err != nil {
-		return err
-	}
-	if err := n.refuseUnsignedTokens(); err != nil {
 		return err
 	}
 	if err := n.claimStore(); err != nil {
@@ -448,7 +447,6 @@ func (n *Node) listenerOptions(i int, shared kafka.Options) kafka.Options {
 	one := &n.config.Listeners[i]
 	o.Listener = one.Name
 	o.SASL = one.sasl
-	o.HasUnchosenUnsignedTokens = n.config.checkUnsignedTokens("", n.config.Listeners[i]) != nil
 	if one.tls != nil {
 		o.TLS = &kafka.TLS{Config: one.tls.Config, Principal: one.tls.principal}
 		// As in Kafka, connections.max.reauth.ms holds only for SASL.
@@ -493,19 +491,28 @@ const (
 )
 
 // awaitReady returns when the broker is registered and its partitions serve, or when that has
-// become impossible.
+// become impossible. It waits without a limit while the cluster is below the floor.
 func (n *Node) awaitReady() error {
 	began := make(chan any, 1)
-	n.stage.Ask(message.BrokerAt(n.config.ID), &message.AwaitServing{}, readyTimeout, func(a any) { began <- a })
+	await := func() {
+		n.stage.Ask(message.BrokerAt(n.config.ID), &message.AwaitServing{}, readyTimeout, func(a any) { began <- a })
+	}
+	await()
+	defer n.waitForFloor("")
 	looks := time.NewTicker(startCheckInterval)
 	defer looks.Stop()
 	for look := 1; ; look++ {
 		select {
 		case answer := <-began:
-			if s, ok := answer.(*message.Serving); ok {
+			s, ok := answer.(*message.Serving)
+			if !ok {
+				return fmt.Errorf("the broker was not ready within %s: its log lines say what it is waiting for", readyTimeout)
+			}
+			if s.Code != message.AwaitsFloor {
 				return problemError(s.Problem)
 			}
-			return fmt.Errorf("the broker was not ready within %s: its log lines say what it is waiting for", readyTimeout)
+			n.waitForFloor(s.Message)
+			await()
 		case <-n.failed:
 			return errors.New(*n.failure.Load())
 		case <-n.ctx.Done():
@@ -521,6 +528,15 @@ func (n *Node) awaitReady() error {
 				return errMetadataUnreadable
 			}
 		}
+	}
+}
+
+// waitForFloor notes why the node waits below the floor of feature levels; empty: it does not. That
+// may last for hours, so clients that know its address are sent on to the other nodes.
+func (n *Node) waitForFloor(reason string) {
+	n.floorReason.Store(&reason)
+	for _, l := range n.listeners {
+		l.TurnAway(reason != "")
 	}
 }
 

@@ -9,7 +9,7 @@ const module = "github.com/troupe-broker/troupe"
 
 // development is the version of a build between releases: the next release, with a suffix. A
 // release raises it. .ci/release reads this line.
-const development = "0.7.0-dev"
+const development = "0.8.0-dev"
 
 // version is set by .ci/release.
 var version string

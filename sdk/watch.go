@@ -73,7 +73,8 @@ func (s *session) watch(ctx context.Context) error {
 	}
 	s.checkStarts(ctx)
 	full := s.partitionsWhere(func(p *partition) bool { return p.full })
-	ends, _ := s.listOffsets(ctx, slices.Collect(maps.Keys(full)), logEnd, 0) // the next look may succeed
+	// After an error, the next look may succeed.
+	ends, _ := s.listOffsets(ctx, slices.Collect(maps.Keys(full)), logEnd, 0)
 	s.scheduler.mu.Lock()
 	defer s.scheduler.mu.Unlock()
 	for name, end := range ends {

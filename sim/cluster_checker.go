@@ -48,7 +48,9 @@ func newClusterChecker(t *trial) *clusterChecker {
 func (t *trial) observeEnvelope(l stage.Envelope) {
 	switch w := l.Message.(type) {
 	case *message.Raft:
-		t.checker.observeRaft(l.From.Node, w)
+		t.checker.observeRaft(l.From.Node, l.To.Node, w)
+	case *message.RegisterBroker:
+		t.checkFloorOfRegistration(t.hosts[l.From.Node-1], t.hosts[l.To.Node-1])
 	case *message.ReplicaFetch:
 		t.checker.checkReplicaFetch(l, w)
 		// A report has no response, so the leader hands over to its longer log without a question.
@@ -76,12 +78,13 @@ func (o *clusterChecker) checkReplicaFetch(l stage.Envelope, p *message.ReplicaF
 }
 
 // observeRaft notes the leader of the metadata quorum by the messages that only a leader sends.
-func (o *clusterChecker) observeRaft(node message.NodeID, r *message.Raft) {
+func (o *clusterChecker) observeRaft(node, to message.NodeID, r *message.Raft) {
 	var m raftpb.Message
 	if proto.Unmarshal(r.Message, &m) != nil {
 		return
 	}
 	o.metadata.noteEntries(&m)
+	o.trial.checkFloorOfRaft(o.trial.hosts[node-1], o.trial.hosts[to-1], &m)
 	switch m.GetType() {
 	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgSnap:
 		if m.GetType() == raftpb.MsgSnap {

@@ -153,7 +153,7 @@ func (a *metadataChecker) checkPartition(before, img *image.Image, t *image.Topi
 	}):
 		a.trial.Note("%s/%d: an unclean election makes node %d the leader", t.Name, index, p.Leader)
 		h.UncleanElection(t.ID, index)
-		if before.RecordsUncleanElections() && p.Unclean.Last().LeaderEpoch <= was.LeaderEpoch {
+		if p.Unclean.Last().LeaderEpoch <= was.LeaderEpoch {
 			h.Fail(check.CommittedIsSetAside, "%s/%d at index %d: the unclean election of node %d is not recorded.", t.Name, index, img.Index, p.Leader)
 		}
 	}

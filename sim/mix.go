@@ -16,11 +16,12 @@ const (
 	WithPassingFaults
 	WithLastingFault
 	WithUndelete
+	WithMigration
 )
 
 // ingredientNames are in the order of the bits.
 var ingredientNames = []string{"racks", "tiers", "compaction", "transactions", "queues", "nats", "passing", "lasting",
-	"undelete"}
+	"undelete", "migration"}
 
 // Has reports whether the mix has all ingredients of another.
 func (m Mix) Has(other Mix) bool { return m&other == other }
@@ -51,6 +52,9 @@ func DrawMix(seed uint64, nodes int) (m Mix) {
 	}
 	if r.IntN(5) < 2 { // drawn last, so that the known seeds of planted bugs keep their faults
 		m |= WithUndelete
+	}
+	if r.IntN(6) == 0 && !m.Has(WithLastingFault) { // its bounds leave no time for a full stop
+		m |= WithMigration
 	}
 	if nodes > 0 && nodes < len(rackNames) {
 		m &^= WithRacks

@@ -197,6 +197,8 @@ func (n *nemesis) inject(f Fault) {
 	case Restart:
 		h.shutdownDue = true
 		h.downFor = duration
+	case Upgrade:
+		n.upgrade(h, f.Amount != 0, duration)
 	case Pause:
 		n.pause(h, duration)
 	case Clock:
@@ -391,6 +393,7 @@ func (n *nemesis) stop() {
 			h.Kill()
 		}
 		n.completeRollout(h)
+		n.completeMigration(h)
 		n.trial.start(h)
 	}
 }

@@ -39,7 +39,7 @@ func newQueueChecker(t *trial) *queueChecker {
 	k.queue.IsPausedAt = k.isPausedAt
 	k.queue.SessionTimeout = setting.Duration(parseLimit(s.Broker["group.share.session.timeout.ms"]))
 	k.queue.HeartbeatInterval = setting.Duration(parseLimit(s.Broker["group.share.heartbeat.interval.ms"]))
-	k.queue.BlamesAll = s.Old != nil && s.Old.Level == message.Level4
+	k.queue.MayBeOfEdition04 = s.migratesFrom(setting.Edition04Level)
 	k.queue.IsOfEdition04 = k.isOfEdition04
 	k.queue.Calm = s.isCalm()
 	return k
@@ -49,7 +49,8 @@ func (k *queueChecker) isOfEdition04() bool {
 	k.beganAtLevel4 = k.beganAtLevel4 || slices.ContainsFunc(k.trial.hosts, func(h *host) bool {
 		img := h.Image()
 		isMissing := func(g *check.ShareGroup) bool { return len(img.Config(message.ResourceGroup, g.Name)) == 0 }
-		return img != nil && img.RecordedLevel() == message.Level4 && !slices.ContainsFunc(k.queue.Groups, isMissing)
+		return img != nil && img.RecordedLevel() == setting.Edition04Level &&
+			!slices.ContainsFunc(k.queue.Groups, isMissing)
 	})
 	return k.beganAtLevel4
 }
@@ -101,8 +102,7 @@ func (k *queueChecker) leadership(node message.NodeID, of *check.Partition) (l c
 	return check.Leadership{Node: node, Incarnation: h.Incarnation, Epoch: p.LeaderEpoch, Actor: l.Actor}
 }
 
-// inspect notes when all nodes have the groups' settings, and checks that nothing is delivered or
-// stored while a node has a release without share groups.
+// inspect notes when all nodes have the groups' settings.
 func (k *queueChecker) inspect() {
 	if k == nil {
 		return
@@ -113,14 +113,6 @@ func (k *queueChecker) inspect() {
 		return
 	}
 	k.queue.Configured = !slices.ContainsFunc(t.hosts, func(h *host) bool { return !k.hasSettings(h) })
-	if !slices.ContainsFunc(t.hosts, func(h *host) bool { return h.Level != 0 && h.Level < message.Level4 }) {
-		return
-	}
-	for _, h := range t.hosts {
-		if img := h.Image(); img != nil && (img.Topic(message.ShareStateTopic) != nil || len(h.Stage.ActorsOf(message.KindShare)) > 0) {
-			t.history.Fail(check.LevelsHold, "Node %d serves a share group before the upgrade.", h.ID)
-		}
-	}
 }
 
 func (k *queueChecker) hasSettings(h *host) bool {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/sim/check"
 	"github.com/troupe-broker/troupe/sim/workload"
 )
@@ -32,7 +33,7 @@ func (s *Scenario) drawQueueLife() {
 	deploys := pickInt(r, 0, 0, 300, 1000)
 	s.changeClients(workload.Worker, func(w *workload.Spec) {
 		w.DeployMillis = deploys
-		w.Resumes = w.Version >= 2 && s.Old == nil && r.IntN(2) == 0
+		w.Resumes = w.Version >= 2 && r.IntN(2) == 0
 		if !w.Resumes && !w.Prefetches { // nodes end the fetches of these for a backlog elsewhere
 			w.Software = []string{1: "librdkafka", 2: "apache-kafka-java"}[w.Version]
 		}
@@ -155,7 +156,7 @@ func (s *Scenario) drawQueueSettings(r *rand.Rand, g *check.ShareRules) {
 		g.LockMillis = min(g.LockMillis, 4000)
 	}
 	g.Latest = s.Declared && r.IntN(4) > 0
-	if s.Old != nil && s.Old.Level == message.Level4 && g.DelayMaxMillis > 0 {
+	if s.migratesFrom(setting.Edition04Level) && g.DelayMaxMillis > 0 {
 		// The editions differ beyond the maximum, and an early upgrade gives the newer edition.
 		g.DelayMaxMillis = max(g.DelayMaxMillis, 60_000)
 	}

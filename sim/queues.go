@@ -143,18 +143,19 @@ func (s *Scenario) mayLoseJobs() bool {
 	return c["durability"] == "replicated" || c["unclean.leader.election.enable"] == "true"
 }
 
-// drawQueueUpgrade gives one cluster in eight a node of an older release, and upgrades it.
+// drawQueueUpgrade upgrades one cluster in eight. Half of these have queues of edition 0.4, which a
+// migration must keep. The others have a node of the previous release.
 func (s *Scenario) drawQueueUpgrade(r *rand.Rand) {
 	if r.IntN(8) > 0 || s.Nodes < 2 || s.hasStore() || s.hasFault(Wipe, Replace) {
 		return
 	}
-	s.Old = &OldRelease{Node: message.NodeID(1 + r.IntN(s.Nodes)), Level: message.Level(pickInt(r, 2, 3, 4, 4)),
-		Starts: 1}
-	upgrade := Fault{Kind: Restart, AtMillis: r.IntN(s.Millis / 3), Node: s.Old.Node, ForMillis: 100}
-	if s.Old.Level == message.Level4 { // the groups work before the upgrade too
-		upgrade.AtMillis += s.Millis / 2
+	node, at := message.NodeID(1+r.IntN(s.Nodes)), s.Millis/2+r.IntN(s.Millis/3)
+	if r.IntN(2) == 0 {
+		s.addMigration(r, setting.Edition04Level, at)
+		return
 	}
-	s.Faults = append(s.Faults, upgrade)
+	s.Old = &OldRelease{Node: node, Level: message.FloorLevel, Starts: 1}
+	s.Faults = append(s.Faults, Fault{Kind: Restart, AtMillis: at, Node: node, ForMillis: 100})
 }
 
 // drawShareGroup adds a share group and its workers. A lock of a minute outlasts the bound for the

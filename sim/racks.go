@@ -127,11 +127,10 @@ func (s *Scenario) drawRackSettings(r *rand.Rand) {
 	}
 }
 
-// drawUpgrade gives one cluster in eight a founder of the last release before racks had a feature
-// level. The cluster must correct itself when that node is upgraded.
+// drawUpgrade gives one cluster in eight a founder of the previous release.
 func (s *Scenario) drawUpgrade(r *rand.Rand) {
 	if r.IntN(8) == 0 {
-		s.Old = &OldRelease{Node: 1, Level: message.Level3, Starts: 1}
+		s.Old = &OldRelease{Node: 1, Level: message.FloorLevel, Starts: 1}
 	}
 }
 
@@ -177,7 +176,7 @@ func (s *Scenario) drawRackTopics(r *rand.Rand) {
 		t.AtMillis = outage.AtMillis + outage.ForMillis*2/3
 		s.Topics = append(s.Topics, t)
 	}
-	if r.IntN(3) == 0 && s.Old == nil { // an older release does not record such a placement
+	if r.IntN(3) == 0 {
 		t := s.drawRackTopic(r, 1, 3)
 		t.PlacedOn = s.drawCrowdedNodes(r)
 		if s.Racks.count(t.PlacedOn) == 1 { // it would refuse every write
@@ -193,7 +192,7 @@ func (s *Scenario) drawRackTopic(r *rand.Rand, partitions, replicas int) Topic {
 	switch {
 	case replicas == 2:
 		t.Configs["min.insync.replicas"] = "1"
-	case r.IntN(2) == 0 && s.Old == nil:
+	case r.IntN(2) == 0:
 		t.Configs[setting.MinInsyncRacks] = "2"
 		t.Configs["min.insync.replicas"] = pick(r, "1", "2")
 	}

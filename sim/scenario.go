@@ -36,7 +36,7 @@ type Scenario struct {
 	Restart *restart.Limits `json:",omitempty"`
 	// Crash is nil unless the run ends with one. It needs Restart.
 	Crash *Crash `json:",omitempty"`
-	// Old is a node with an older release; nil if there is none.
+	// Old is an older release with which nodes begin; nil if there is none.
 	Old *OldRelease `json:",omitempty"`
 	// Schemas is the topic _schemas in a world with a schema registry. Without replicas the registry
 	// creates it.

@@ -24,7 +24,6 @@ func (s *Scenario) drawSchemas(r *rand.Rand) {
 	if s.Seed%schemaSeedStride != firstSchemaSeed {
 		return
 	}
-	s.Old = nil
 	s.Schemas = &Topic{}
 	if r.IntN(8) > 0 { // other clients cost more time than they find here
 		s.Clients = s.Clients[:1]

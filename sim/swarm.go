@@ -43,6 +43,7 @@ func DrawSwarm(seed uint64, nodes int, mix Mix) *Scenario {
 		{WithPassingFaults, s.needEveryReplica},
 		{WithPassingFaults, s.addBacklog},
 		{0, s.drawRestart},
+		{WithMigration, s.drawMigration},
 	} {
 		if mix.Has(step.needs) {
 			step.draw(stream(seed, fmt.Sprint("swarm/", i)))
@@ -266,6 +267,14 @@ func (s swarm) addUndelete(r *rand.Rand) {
 		c.FullDisks = c.FullDisks || s.Lasting.Kind == Full || s.Lasting.Kind == AllFull
 	}
 	s.Clients = append(s.Clients, c)
+}
+
+// drawMigration founds the cluster below the floor. Queues of level 4 have other rules for their
+// jobs, so only DrawQueues begins there.
+func (s swarm) drawMigration(r *rand.Rand) {
+	if s.Lasting == nil {
+		s.addMigration(r, message.Level(pickInt(r, 1, 2, 3, 5, 6)), 500+r.IntN(1000))
+	}
 }
 
 // drawHabits makes the clients steady for a lasting fault. Other worlds are short, so their clients

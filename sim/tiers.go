@@ -38,7 +38,6 @@ func (s *Scenario) drawTiers(r *rand.Rand) {
 	if !hasTiers(s.Seed) {
 		return
 	}
-	s.Old = nil
 	s.Millis = max(s.Millis, 1500)
 	s.drawStore(r)
 	s.drawTierClients(r)

@@ -49,7 +49,9 @@ type trial struct {
 	unreportedHole string
 	// endedEarly: such a node cannot serve, and the run ends without a violation.
 	endedEarly bool
-	logStarts  logStarts
+	// hasProposedFloor: a leader has sent the entry that migrates the metadata.
+	hasProposedFloor bool
+	logStarts        logStarts
 	// lastBounds holds the bounds that each replica had when they were last noted.
 	lastBounds map[message.Address]logview.Bounds
 	// unreachableRack is a rack to which clients cannot connect; empty if there is none.
@@ -84,6 +86,8 @@ type host struct {
 	recovered bool
 	// startedWithRack is the broker.rack of the node's last start.
 	startedWithRack string
+	// isUpgraded: the node no longer starts with a release below the floor.
+	isUpgraded bool
 	// left: the node is removed from the cluster, and never starts again.
 	left bool
 	// capacity is the usual size of its disk; 0: diskBytes.
@@ -97,6 +101,9 @@ func newTrial(s *Scenario, o Options) (*trial, error) {
 	options := world.Options{Seed: s.Seed + s.Order, NoZerosAhead: !s.Disk.ZerosAhead, Network: network.Options{SlowReader: s.Net.SlowReader, Reset: s.Net.Reset},
 		Cluster: s.Nodes, Founders: s.Founders, Mesh: network.MeshOptions{Credits: s.Net.Credits, Queue: s.Net.Queue, Observe: t.observeEnvelope}}
 	options.NoTails = !s.Tails
+	if s.Old != nil {
+		options.Mesh.MayBeOlder = t.mayBeOlder
+	}
 	if s.Lasting != nil {
 		options.Mesh.SilenceMin = realSilence
 	}
@@ -270,6 +277,7 @@ func (t *trial) runFor(d time.Duration) { t.runUntil(d, func() bool { return fal
 func (t *trial) inspect() {
 	t.nemesis.shutDownDue()
 	t.noteBounds()
+	t.checkFloorOfImages()
 	t.lastStable.inspect()
 	t.tiers.inspect()
 	t.queues.inspect()

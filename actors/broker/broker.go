@@ -291,7 +291,11 @@ func (b *Broker) registered(c stage.Context, m *message.BrokerRegistered) {
 func (b *Broker) registrationRefused(c stage.Context, m *message.BrokerRegistered) {
 	if b.registrationError != m.Message {
 		b.registrationError = m.Message
-		c.Log().Error("registration refused by the controller", "code", m.Code, "err", m.Message)
+		if m.Code == message.AwaitsFloor {
+			c.Log().Warn("this node waits, and serves no client", "err", m.Message)
+		} else {
+			c.Log().Error("registration refused by the controller", "code", m.Code, "err", m.Message)
+		}
 	}
 	for _, w := range b.startWaiters {
 		c.Answer(w, &message.Serving{Problem: m.Problem})

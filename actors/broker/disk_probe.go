@@ -99,9 +99,6 @@ func syncedBytes(c stage.Context) int64 {
 // sendDiskReport sends a report to this node's controller and to the quorum's leader. While the
 // disk hangs, this node may not learn of a new leader, so all controllers get it.
 func sendDiskReport(c stage.Context, img *image.Image, r *message.DiskReport) {
-	if img.Level() < message.Level5 {
-		return
-	}
 	for b := range img.Brokers() {
 		if b.ID == c.Self().Node || b.ID == img.Leader || r.Waiting >= time.Second {
 			c.Send(message.ControllerAt(b.ID), r)

@@ -8,20 +8,19 @@ import (
 	"github.com/troupe-broker/troupe/actors/stage/stagetest"
 )
 
-// withDormantReplica starts a broker at a feature level, with a dormant follower of node 2.
-func withDormantReplica(t *testing.T, level message.Level) (*harness, message.Address) {
+// withDormantReplica starts a broker with a dormant follower of node 2.
+func withDormantReplica(t *testing.T) (*harness, message.Address) {
 	s, replica := newHarness(t), message.PartitionAt(1, message.PartitionID{Topic: topicT})
 	s.register()
-	endpoints := []message.Endpoint{message.Release{Level: level}.Endpoint()}
-	s.apply(append(topic("t", topicT, nodes(2, 1)), &message.FeatureRecord{Name: message.LevelFeature, Level: int16(level)},
-		&message.BrokerRecord{Node: 2, Epoch: 1, Endpoints: endpoints},
-		&message.BrokerRecord{Node: 1, Epoch: 5, Incarnation: thisStart, Endpoints: endpoints})...)
+	s.apply(append(topic("t", topicT, nodes(2, 1)),
+		&message.BrokerRecord{Node: 2, Epoch: 1},
+		&message.BrokerRecord{Node: 1, Epoch: 5, Incarnation: thisStart})...)
 	s.Request(replica, &message.ReplicaDormant{})
 	return s, replica
 }
 
 func TestADormantReplicaGetsItsLeadershipWhenItWakes(t *testing.T) {
-	s, replica := withDormantReplica(t, message.Level4)
+	s, replica := withDormantReplica(t)
 	record := &message.PartitionRecord{Partition: replica.Partition, Leader: 1, LeaderEpoch: 1, PartitionEpoch: 1, Replicas: nodes(2, 1), ISR: nodes(1)}
 	s.apply(record)
 	if l := stagetest.Take[*message.Leadership](s.Actor); len(l) > 0 {
@@ -47,21 +46,19 @@ func TestADormantReplicaIsSentWhatItMustActOn(t *testing.T) {
 		change(r)
 		return r
 	}
-	for name, test := range map[string]struct {
-		level  message.Level
-		record message.MetadataRecord
-	}{
-		"out of sync":    {message.Level4, changed(func(r *message.PartitionRecord) { r.ISR = nodes(2) })},
-		"no leader":      {message.Level4, changed(func(r *message.PartitionRecord) { r.Leader = message.NoNode })},
-		"other replicas": {message.Level4, changed(func(r *message.PartitionRecord) { r.Replicas = nodes(2, 1, 3) })},
-		"unclean":        {message.Level4, changed(func(r *message.PartitionRecord) { r.Unclean = message.UncleanElections{{LeaderEpoch: 1}} })},
-		"below level 4":  {message.Level3, changed(func(*message.PartitionRecord) {})},
-		"fenced":         {message.Level4, &message.FenceRecord{Node: 1, Epoch: 5, Fenced: true}},
-		"a setting": {message.Level4,
-			&message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceTopic, Name: "t"}, Key: "retention.ms", Value: new("1")}},
+	for name, record := range map[string]message.MetadataRecord{
+		"out of sync":    changed(func(r *message.PartitionRecord) { r.ISR = nodes(2) }),
+		"no leader":      changed(func(r *message.PartitionRecord) { r.Leader = message.NoNode }),
+		"other replicas": changed(func(r *message.PartitionRecord) { r.Replicas = nodes(2, 1, 3) }),
+		"unclean": changed(func(r *message.PartitionRecord) {
+			r.Unclean = message.UncleanElections{{LeaderEpoch: 1}}
+		}),
+		"fenced": &message.FenceRecord{Node: 1, Epoch: 5, Fenced: true},
+		"a setting": &message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceTopic, Name: "t"},
+			Key: "retention.ms", Value: new("1")},
 	} {
-		s, _ := withDormantReplica(t, test.level)
-		s.apply(test.record)
+		s, _ := withDormantReplica(t)
+		s.apply(record)
 		if l := stagetest.Take[*message.Leadership](s.Actor); len(l) != 1 {
 			t.Errorf("%s: %+v", name, l)
 		}

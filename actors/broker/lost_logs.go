@@ -58,10 +58,6 @@ func (l *lostLogs) partitions() (ids []message.PartitionID) {
 
 // report logs each loss once. Replicas that were deleted or moved just before a crash are none.
 func (l *lostLogs) report(c stage.Context, img *image.Image) {
-	consequence := "this replica leads nothing until it has caught up"
-	if img.RecordedLevel() < message.Level3 {
-		consequence = "below feature level 3 it may lead nevertheless, so start this node with an empty data directory"
-	}
 	for _, lost := range l.found {
 		t, p := img.Partition(lost.Partition)
 		if p == nil || !p.IsReplica(c.Self().Node) {
@@ -71,7 +67,8 @@ func (l *lostLogs) report(c stage.Context, img *image.Image) {
 		if lost.SetAside != "" {
 			where = append(where, "set_aside", lost.SetAside)
 		}
-		c.Log().Error("log has lost committed records: its files were removed, are not mounted or are an older copy; "+consequence, where...)
+		c.Log().Error("log has lost committed records: its files were removed, are not mounted or are an older copy; "+
+			"this replica leads nothing until it has caught up", where...)
 	}
 	l.found = nil
 }

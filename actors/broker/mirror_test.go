@@ -8,7 +8,7 @@ import (
 )
 
 func TestAReplicaIsSentTheStateOfItsMirror(t *testing.T) {
-	s, replica := withDormantReplica(t, message.Level4)
+	s, replica := withDormantReplica(t)
 	s.Request(replica, &message.WakeReplica{})
 	sent := func(records ...message.MetadataRecord) *message.Leadership {
 		t.Helper()

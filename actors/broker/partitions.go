@@ -235,7 +235,7 @@ func (b *Broker) isStopping(id message.PartitionID) bool {
 func (b *Broker) updateTopic(c stage.Context, t *image.Topic) {
 	self, before := c.Self().Node, b.topics[t.ID]
 	l := &localTopic{topic: t, config: b.topicConfig(t), replicas: make([]wakefulness, len(t.Partitions))}
-	configured, followersRest := false, b.image.Level() >= message.Level4
+	configured := false
 	if before != nil {
 		copy(l.replicas, before.replicas)
 		configured = l.config != before.config || b.fencingChanged || t.Restoring != before.topic.Restoring ||
@@ -255,7 +255,7 @@ func (b *Broker) updateTopic(c stage.Context, t *image.Topic) {
 			l.replicas[i] = awake
 			b.moveReplica(c, l, i, was)
 		case !mine || !configured && !partitionChanged(was, p):
-		case l.replicas[i] != awake && followersRest && !configured && isRoutine(was, p, self):
+		case l.replicas[i] != awake && !configured && isRoutine(was, p, self):
 			l.replicas[i] = dormantBehind
 		case !b.isStopping(t.PartitionID(i)): // else it is started again once it has terminated
 			b.sendLeadership(c, l, i)
@@ -298,8 +298,7 @@ func (b *Broker) startReplica(c stage.Context, t *image.Topic, index int32, conf
 	if b.partitionsStarted { // it may have moved away and back since the last save
 		b.watermarks.limit(c, id, 0)
 	}
-	// Without a record of unclean elections, a longer log may be one that an operator has given up.
-	l.FromDisk = !b.partitionsStarted && len(l.Replicas) > 1 && b.image.RecordsUncleanElections()
+	l.FromDisk = !b.partitionsStarted && len(l.Replicas) > 1
 	if !c.Spawn(at, b.opts.NewPartition(id, l)) {
 		c.Send(at, l) // it outlived a failure of this actor
 	}
@@ -324,10 +323,6 @@ func (b *Broker) topicConfig(t *image.Topic) setting.Topic {
 	if t.IsMirrored() || t.IsDeleted() { // the log start of a copy follows the source's
 		config.RetentionMillis = -1
 		config.RetentionBytes = -1
-	}
-	// An earlier release has stored the setting.
-	if config.Remote.Enabled && b.image.Level() < message.Level3 {
-		config.Remote = setting.Remote{}
 	}
 	return config
 }

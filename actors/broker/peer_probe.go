@@ -54,7 +54,7 @@ func (p *peerProbe) receive(c stage.Context, img *image.Image, l setting.Layers)
 
 // comparesPeers reports whether slow followers are put on probation in this cluster.
 func comparesPeers(img *image.Image, l setting.Layers) bool {
-	return img != nil && img.Level() >= message.Level6 && img.BrokerCount() > 2 && img.HasProbations(l)
+	return img != nil && img.BrokerCount() > 2 && img.HasProbations(l)
 }
 
 // watchProbations starts the pings that show when a slow follower has recovered.

@@ -144,7 +144,7 @@ func (p *purger) purge(c stage.Context, img *image.Image, m *purgeChosen) {
 		return
 	}
 	p.waits = 0
-	ask := img.NewDeletion("node "+image.BrokerName(c.Self().Node), message.PurgeForSpace)
+	ask := &message.DeleteTopics{By: "node " + image.BrokerName(c.Self().Node), Purge: message.PurgeForSpace}
 	for _, t := range m.topics {
 		ask.Topics = append(ask.Topics, message.TopicRef{Name: t.Name})
 	}

@@ -53,7 +53,8 @@ func (k *Controller) isOwnFirstEntry(c stage.Context, e *raftpb.Entry) bool {
 	return !k.leading && nodeID(s.Lead) == c.Self().Node && e.GetTerm() == s.GetTerm()
 }
 
-// becomeLeader begins to decide requests. The first leader ever creates the cluster.
+// becomeLeader begins to decide requests. The first leader ever creates the cluster, and the
+// first one with this release migrates metadata that is below the floor.
 func (k *Controller) becomeLeader(c stage.Context) {
 	k.leading = true
 	k.proposedImage = k.image
@@ -66,6 +67,8 @@ func (k *Controller) becomeLeader(c stage.Context) {
 	}
 	if k.image.Cluster == "" {
 		k.propose(c, k.bootstrapCluster(c), request{})
+	} else if k.image.RecordedLevel() < k.floor.Floor {
+		k.raiseLevel(c)
 	}
 	k.retryWaitingForLeader(c)
 	k.scheduleAging(c)
@@ -200,7 +203,7 @@ func (k *Controller) applyConfChange(e *raftpb.Entry) (change image.Change, err 
 // sendImage sends the image to this node's broker. If changes is nil, the broker compares
 // everything.
 func (k *Controller) sendImage(c stage.Context, changes []image.Change) {
-	m := &message.ImageChanged{Index: k.image.Index, Image: k.image.WithProbed(k.probes.levels)}
+	m := &message.ImageChanged{Index: k.image.Index, Image: k.image}
 	if changes != nil {
 		m.Changes = changes
 	}

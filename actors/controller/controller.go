@@ -16,6 +16,7 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -23,6 +24,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/controller/floor"
 	"github.com/troupe-broker/troupe/actors/controller/metadata"
 	"github.com/troupe-broker/troupe/actors/controller/rollback"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -41,6 +43,8 @@ type Options struct {
 	// metadata of another is refused. If it is empty, any cluster will do, and a new one draws an
 	// id.
 	Cluster string
+	// Release has the node's feature level and its hold. A level of 0 is the newest.
+	Release message.Release
 	// Static is the configuration that the node was started with.
 	Static setting.Values
 	// SnapshotEntries and SnapshotBytes are how much the log may grow before a snapshot is written
@@ -136,7 +140,7 @@ type Controller struct {
 	sentSnapshots map[stage.RequestID]uint64
 	peers         map[message.NodeID]*peer
 	sessions      sessions
-	probes        probes
+	floor         floorWatch
 	// ticking is set while the timer for the next tick runs.
 	ticking bool
 	// campaignsDue counts the timers of campaignSoon that are running.
@@ -206,7 +210,10 @@ type tick struct{}
 
 // New returns a controller that has yet to read its log.
 func New(o Options) *Controller {
+	level := cmp.Or(o.Release.Level, message.NewestLevel)
+	guard := floor.Guard{Floor: min(message.FloorLevel, level), Hold: o.Release.Hold}
 	return &Controller{opts: o.withDefaults(), image: image.Empty(), appraiser: newAppraiser(),
+		floor:        floorWatch{Guard: guard, questions: map[message.NodeID]floorQuestion{}},
 		divergedFrom: message.NoNode, forwarded: map[stage.RequestID]forward{},
 		sentSnapshots: map[stage.RequestID]uint64{}, peers: map[message.NodeID]*peer{}, requestedDirectories: map[message.NodeID]message.TopicID{}}
 }
@@ -288,7 +295,7 @@ func (k *Controller) receiveRequest(c stage.Context, m any) {
 		k.continueAppraisal(c)
 		return
 	}
-	if k.snapshotAnswered(c, m) || k.probeAnswered(c, m) {
+	if k.snapshotAnswered(c, m) || k.floor.receive(c, m) {
 		return
 	}
 	if metadata.IsRequest(m) {

@@ -31,7 +31,7 @@ func (k *Controller) scheduleAging(c stage.Context) {
 		k.aging = nil
 		return
 	}
-	retention := k.image.DeletedRetention(k.image.Layers(c.Self().Node, k.opts.Static))
+	retention := k.image.Layers(c.Self().Node, k.opts.Static).Millis(setting.DeletedTopicRetention)
 	due := agingDue{min(max(retention/agingSteps, agingStepMin), agingStepMax), k.raft.BasicStatus().GetTerm()}
 	if k.aging == nil || *k.aging != due {
 		k.aging = &due

@@ -27,7 +27,7 @@ func (w *world) thaw() {
 
 func TestASilentRackIsFencedWhenItsLinksSaySo(t *testing.T) {
 	for _, rack := range []string{"a", "b", "c"} {
-		w := racked(t, 5, "aabbcc", newest)
+		w := racked(t, 5, "aabbcc")
 		w.patience = patience
 		lost, rest := w.split(rack)
 		began := w.now

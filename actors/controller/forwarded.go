@@ -31,10 +31,9 @@ func isRepeatedBySender(msg any) bool {
 	return false
 }
 
-// takeBackForwarded has the requests that went to an earlier leader wait for the present one. Below
-// level 7 the earlier one may still pass them on.
+// takeBackForwarded has the requests that went to an earlier leader wait for the present one.
 func (k *Controller) takeBackForwarded(leader message.NodeID) {
-	if k.image.Level() < message.Level7 || !k.isMember(k.raftID) {
+	if !k.isMember(k.raftID) {
 		return
 	}
 	for _, id := range slices.Sorted(maps.Keys(k.forwarded)) {

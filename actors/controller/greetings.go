@@ -19,10 +19,12 @@ import (
 const greetTicks = 10
 
 // suspended reports whether raft must neither receive messages nor tick: this node waits for its
-// witnesses, is about to start raft anew, or has to be restarted. Its replicas must not be handed
-// recovered metadata while they run, because they would take what it lacks for deleted.
+// witnesses, is about to start raft anew, is held below the floor, or has to be restarted. Its
+// replicas must not be handed recovered metadata while they run, because they would take what it
+// lacks for deleted.
 func (k *Controller) suspended() bool {
-	return k.raft == nil || k.restartDue || !k.guard.Witnessed() || k.outdated() && k.guard.InService()
+	return k.raft == nil || k.restartDue || k.floor.IsHeld() || !k.guard.Witnessed() ||
+		(k.outdated() && k.guard.InService())
 }
 
 // outdated reports whether the cluster was recovered without this node's metadata. The old quorum
@@ -45,6 +47,9 @@ func (k *Controller) behindVoter() bool {
 func (k *Controller) admitRaft(c stage.Context, m *raftpb.Message) bool {
 	from := nodeID(m.GetFrom())
 	switch kind := m.GetType(); {
+	case !k.floor.Accepts(k.image, peerAt(c, from)):
+		k.floor.ask(c, from, k.sessions.ticks)
+		return false
 	case !k.guard.Accepts(from):
 		if k.guard.LastVerdict(from) == 0 {
 			k.greet(c, from, true)
@@ -186,6 +191,10 @@ func (k *Controller) handleOwnRequest(c stage.Context, r *request) bool {
 			k.guard.EnterService()
 		}
 	case *message.RegisterBroker:
+		if k.floor.IsHeld() {
+			c.Answer(r.caller, &message.BrokerRegistered{Problem: k.floor.HoldRefusal()})
+			return false
+		}
 		if k.divergedFrom != message.NoNode && k.leader() == message.NoNode {
 			text := fmt.Sprintf("the metadata of node %d contradicts this node's: %s", k.divergedFrom, divergedRemedy)
 			c.Answer(r.caller, &message.BrokerRegistered{Problem: message.Problem{Code: message.InconsistentVoterSet, Message: text}})
@@ -197,10 +206,6 @@ func (k *Controller) handleOwnRequest(c stage.Context, r *request) bool {
 		}
 		own := *m
 		own.DirectoryID = k.guard.Directory()
-		// The image may be behind after a start, but a stamp proves the level too.
-		if k.guard.Stamp() == 0 && k.image.RecordedLevel() < message.Level3 {
-			own.Lost = nil
-		}
 		r.msg = &own
 	}
 	return true
@@ -222,7 +227,7 @@ func (k *Controller) tickGuard(c stage.Context) {
 	if !k.guard.Witnessed() || k.sessions.ticks%greetTicks == 0 {
 		k.greetMissing(c)
 	}
-	if disk, ok := c.Published(message.DiskAt(c.Self().Node)).(message.CommitCounter); ok && k.image.RecordedLevel() >= message.Level3 {
+	if disk, ok := c.Published(message.DiskAt(c.Self().Node)).(message.CommitCounter); ok {
 		k.guard.NoteWrites(disk.CommitCount()+k.store.state.number, c.Now().UnixMilli())
 	}
 	if k.guard.SaveDue(k.sessions.ticks) {

@@ -2,118 +2,115 @@ package controller
 
 import (
 	"maps"
-	"slices"
-	"time"
 
-	"github.com/troupe-broker/troupe/actors/broker/image"
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/troupe-broker/troupe/actors/controller/floor"
 	"github.com/troupe-broker/troupe/actors/controller/metadata"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
-// probes find out whether nodes that report no level have Level1 or Level2.
-//
-// Such a node gets an empty CreateACLs, and then DescribeQuorum. With Level1 it answers the first
-// with Down at once, because it does not know the tag. The answer to the second shows that this
-// Down was not the loss of the connection. If any answer arrives before a Down, it has Level2.
-type probes struct {
-	// levels are the results by incarnation. Images share the map, so it is replaced and never
-	// changed.
-	levels map[message.TopicID]message.Level
-	// running has at most one probe for each node.
-	running []*probe
+// floorWatch is the guard of the floor, with the questions that it has asked other nodes.
+type floorWatch struct {
+	floor.Guard
+	// questions has the last one to each node, until another may follow.
+	questions map[message.NodeID]floorQuestion
 }
 
-// probe is one attempt. Its requests are 0 once they are answered.
-type probe struct {
-	node        message.NodeID
-	incarnation message.TopicID
-	test, ping  stage.RequestID
-	// testFailed is set after Down or a timeout.
-	testFailed, testWasDown bool
+type floorQuestion struct {
+	// request is 0 once it is answered.
+	request stage.RequestID
+	tick    uint64
 }
 
-const probeTimeout = 5 * time.Second
-
-// start probes a node, unless its level is known or a probe is running.
-func (p *probes) start(c stage.Context, n message.NodeID, incarnation message.TopicID) {
-	if p.levels[incarnation] != 0 || slices.ContainsFunc(p.running, func(r *probe) bool { return r.node == n }) {
-		return
-	}
-	r := &probe{node: n, incarnation: incarnation}
-	r.test = c.Ask(message.ControllerAt(n), &message.CreateACLs{}, probeTimeout)
-	r.ping = c.Ask(message.ControllerAt(n), &message.DescribeQuorum{}, probeTimeout)
-	p.running = append(p.running, r)
+func peerAt(c stage.Context, n message.NodeID) floor.Peer {
+	return floor.Peer{Node: n, MayBeOlder: c.Link(n).MayBeOlder}
 }
 
-// answered handles the answer to a request. It reports whether that belongs to a probe, and whether
-// a level was found.
-func (p *probes) answered(id stage.RequestID, answer any) (isProbe, found bool) {
-	at := slices.IndexFunc(p.running, func(r *probe) bool { return id != 0 && (r.test == id || r.ping == id) })
-	if at < 0 {
-		return false, false
+// ask asks a node whether the cluster is at the floor, at most once in an election timeout.
+func (w *floorWatch) ask(c stage.Context, n message.NodeID, tick uint64) {
+	maps.DeleteFunc(w.questions, func(_ message.NodeID, q floorQuestion) bool {
+		return q.request == 0 && tick-q.tick >= electionTicks
+	})
+	if _, isAsked := w.questions[n]; !isAsked {
+		w.questions[n] = floorQuestion{c.Ask(message.ControllerAt(n), w.Question(), floorTimeout), tick}
 	}
-	r := p.running[at]
-	level := r.answered(id, answer)
-	if r.test == 0 && r.ping == 0 {
-		p.running = slices.Delete(p.running, at, at+1)
-	}
-	if level == 0 {
-		return true, false
-	}
-	next := map[message.TopicID]message.Level{r.incarnation: level}
-	maps.Copy(next, p.levels)
-	p.levels = next
-	return true, true
 }
 
-// answered returns the level that an answer proves; 0 if it proves none.
-func (r *probe) answered(id stage.RequestID, answer any) message.Level {
-	_, fromNode := answer.(message.WireMessage)
-	if id == r.ping {
-		r.ping = 0
-	} else {
-		r.test = 0
-		r.testFailed = !fromNode
-		_, r.testWasDown = answer.(*stage.Down)
-	}
-	switch {
-	case fromNode && r.testWasDown:
-		return message.Level1
-	case fromNode && !r.testFailed:
-		return message.Level2
-	}
-	return 0
-}
+// floorTimeout bounds how long a node may take to answer that question.
+const floorTimeout = 2 * electionTicks * tickInterval
 
-// probeOldNodes probes the live nodes that have reported no level.
-func (k *Controller) probeOldNodes(c stage.Context) {
-	for b := range k.image.LiveBrokers() {
-		if b.Release.Level == 0 && b.ID != c.Self().Node {
-			k.probes.start(c, b.ID, b.Incarnation)
+// receive handles the answer to such a question, and reports whether it is one.
+func (w *floorWatch) receive(c stage.Context, answer any) bool {
+	for n, q := range w.questions {
+		if q.request != 0 && q.request == c.Answers() {
+			w.questions[n] = floorQuestion{tick: q.tick}
+			w.Answered(answer)
+			return true
 		}
 	}
+	return false
 }
 
-// probeAnswered handles the answer to a probe, and reports whether it is one.
-func (k *Controller) probeAnswered(c stage.Context, answer any) bool {
-	isProbe, found := k.probes.answered(c.Answers(), answer)
-	if found {
-		k.sendImage(c, []image.Change{})
+// maySendRaft reports whether a raft message may go to its member.
+func (k *Controller) maySendRaft(c stage.Context, m *raftpb.Message) bool {
+	to := peerAt(c, nodeID(m.GetTo()))
+	if raft.IsResponseMsg(m.GetType()) {
+		return k.floor.Accepts(k.image, to)
 	}
-	return isProbe
+	return k.floor.MayAsk(k.image, to)
 }
 
-// raiseLevel proposes a higher feature level if probes, or registrations with an earlier leader,
-// allow it.
+// registrationTarget returns the node to which a registration may be forwarded: the given one, or
+// NoNode while that node may belong to a cluster below the floor.
+func (k *Controller) registrationTarget(c stage.Context, to message.NodeID) message.NodeID {
+	if to == message.NoNode || k.floor.MayRegisterAt(k.image, peerAt(c, to)) {
+		return to
+	}
+	k.floor.ask(c, to, k.sessions.ticks)
+	return message.NoNode
+}
+
+// floorRefusal returns the answer to this node's registration if it has had no leader for a while
+// because of the floor; nil otherwise.
+func (k *Controller) floorRefusal(c stage.Context, r request) any {
+	if !isOwnRegistration(c, r) || !k.maybeRemoved() {
+		return nil
+	}
+	if p := k.floor.Waiting(k.image); p.Code != message.OK {
+		return &message.BrokerRegistered{Problem: p}
+	}
+	return nil
+}
+
+// storedLevels returns what the files show about levels. An entry that cannot be read fails later,
+// when it is applied.
+func (l *loadResult) storedLevels() floor.Stored {
+	s := floor.StoredIn(l.image)
+	for _, e := range l.entries {
+		records, _ := recordsOf(e)
+		s.Add(int64(e.GetIndex()), records)
+	}
+	return s
+}
+
+// raiseLevel proposes a higher feature level if the metadata is below the floor, or if
+// registrations with an earlier leader allow it.
 func (k *Controller) raiseLevel(c stage.Context) {
 	if !k.leading || k.proposedImage.RecordedLevel() >= message.NewestLevel {
 		return
 	}
-	d, _ := k.machine.Decide(k.proposedImage.WithProbed(k.probes.levels), k.store.nextIndex(), &metadata.RaiseLevel{})
-	if len(d.Records) > 0 {
-		k.propose(c, d, request{})
+	from := k.proposedImage.RecordedLevel()
+	d, _ := k.machine.Decide(k.proposedImage, k.store.nextIndex(), &metadata.RaiseLevel{})
+	if len(d.Records) == 0 {
+		return
 	}
+	if from < k.floor.Floor {
+		c.Log().Info("migrating the metadata: older releases cannot open it afterwards", "level", d.Image.RecordedLevel())
+	}
+	k.propose(c, d, request{})
 }
 
 // logTooOld logs a registration that is refused for the node's release. The node itself may end
@@ -122,12 +119,4 @@ func logTooOld(c stage.Context, reply any) {
 	if m, ok := reply.(*message.BrokerRegistered); ok && m.Code == message.UnsupportedVersion {
 		c.Log().Warn("registration refused", "err", m.Message)
 	}
-}
-
-// memberNodes returns the nodes of all voters and learners.
-func (k *Controller) memberNodes() (nodes []message.NodeID) {
-	for _, id := range slices.Concat(k.conf.GetVoters(), k.conf.GetLearners()) {
-		nodes = append(nodes, nodeID(id))
-	}
-	return nodes
 }

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/controller/floor"
 	"github.com/troupe-broker/troupe/actors/controller/metadata"
 	"github.com/troupe-broker/troupe/actors/controller/rollback"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -41,7 +42,7 @@ func (k *Controller) start(c stage.Context) {
 	k.store.incarnation = c.Rand().Uint64()
 	k.machine = metadata.StateMachine{Node: c.Self().Node, Static: k.opts.Static, Random: c.Rand().Uint64, HighestMember: k.highestMember,
 		Members: k.memberNodes, Runs: func(n message.NodeID) bool { return k.sessions.running[n] },
-		IsYoung: k.young.isYoung}
+		IsYoung: k.young.isYoung, Floor: k.floor.Floor}
 	c.Ask(message.DiskAt(c.Self().Node), &message.Recover{Partition: message.MetadataLog}, recoverTimeout)
 }
 
@@ -58,6 +59,7 @@ func (k *Controller) load(c stage.Context, m *message.Recovered) {
 		l.err = l.read(o, m.Entries, now)
 		if l.err == nil {
 			l.findLogins(files)
+			l.levels = l.storedLevels()
 		}
 		if l.err != nil && l.log != nil {
 			l.err = errors.Join(l.err, l.log.Close())
@@ -79,6 +81,7 @@ type loadResult struct {
 	// entries are those after the snapshot.
 	entries  []*raftpb.Entry
 	logins   storedLogins
+	levels   floor.Stored
 	recovery log.Recovery
 	// dirty must be synced before raft may rely on the log.
 	dirty []logsync.Syncer
@@ -226,6 +229,7 @@ func (k *Controller) loaded(c stage.Context, l *loadResult) {
 	s.savedState = l.state.number
 	s.memory = raft.NewMemoryStorage()
 	k.guard = rollback.New(c.Self().Node, k.opts.Directory, l.stamps)
+	k.floor.Stored = l.levels
 	k.image = l.image
 	k.conf = l.snapshot.GetMetadata().GetConfState()
 	var err error
@@ -286,6 +290,10 @@ func (k *Controller) startRaft(c stage.Context) {
 		return
 	}
 	k.newRaft(c)
+	if k.floor.IsHeld() {
+		k.retryWaitingForLeader(c)
+		return
+	}
 	k.greetMissing(c)
 	k.awaitWitnesses(c)
 	k.scheduleTick(c)

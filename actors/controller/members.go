@@ -32,6 +32,14 @@ func (k *Controller) isMember(id uint64) bool {
 	return slices.Contains(k.conf.GetVoters(), id) || slices.Contains(k.conf.GetLearners(), id)
 }
 
+// memberNodes returns the nodes of all voters and learners.
+func (k *Controller) memberNodes() (nodes []message.NodeID) {
+	for _, id := range slices.Concat(k.conf.GetVoters(), k.conf.GetLearners()) {
+		nodes = append(nodes, nodeID(id))
+	}
+	return nodes
+}
+
 // highestMember returns the highest id of a node that is a voter or a learner.
 func (k *Controller) highestMember() message.NodeID {
 	highest := message.NoNode
@@ -101,7 +109,7 @@ func (k *Controller) nextConfChange() (change raftpb.ConfChangeType, id uint64) 
 			return raftpb.ConfChangeAddLearnerNode, id
 		}
 	}
-	next := k.nextVoterChange()
+	next := voters.Next(k.members())
 	if next.Voter {
 		return raftpb.ConfChangeAddNode, next.ID
 	}
@@ -142,20 +150,6 @@ func (k *Controller) members() []voters.Member {
 		all = append(all, m)
 	})
 	return all
-}
-
-// nextVoterChange returns the next promotion or demotion.
-//
-// Racks count once every node has a release that knows them: an older leader would give the votes
-// back. The feature level may still be held, since older releases work with any voters.
-func (k *Controller) nextVoterChange() voters.Change {
-	members := k.members()
-	if len(k.proposedImage.Lacking(message.Level4)) > 0 {
-		for i := range members {
-			members[i].Rack = ""
-		}
-	}
-	return voters.Next(members)
 }
 
 // noteMemberSeen records, on the leader, a message from a member.

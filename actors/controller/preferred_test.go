@@ -22,7 +22,7 @@ func (w *world) prefer(racks string) {
 // TestLeadersAndTheControllerFollowPreferredRacks changes the setting, and loses the best rack
 // (M18).
 func TestLeadersAndTheControllerFollowPreferredRacks(t *testing.T) {
-	w := racked(t, 3, "abc", newest)
+	w := racked(t, 3, "abc")
 	id := w.ask(message.ControllerAt(1), &message.CreateTopics{Topics: []message.NewTopic{{Name: "T", Partitions: -1, ReplicationFactor: -1,
 		Assignment: []message.Assignment{{Replicas: []message.NodeID{1, 2, 3}}}}}}).(*message.TopicsCreated).Results[0].ID
 	await := func(n message.NodeID, earliest, latest time.Duration) {

@@ -14,12 +14,11 @@ import (
 const forever = 1000 * time.Hour
 
 // withDisks starts three nodes with real disk actors. Each leads one partition of the topic T.
-func withDisks(t *testing.T, racks string, release message.Release, configs ...message.ConfigEntry) *world {
+func withDisks(t *testing.T, racks string, configs ...message.ConfigEntry) *world {
 	w := newWorld(t, controller.Options{Contacts: []message.NodeID{1, 2, 3}})
 	w.realDisk = true
 	for id, n := range w.nodes {
 		n.rack = racks[id-1 : id]
-		n.release = release
 	}
 	w.start(1, 2, 3)
 	w.serving(1, 2, 3)
@@ -104,7 +103,7 @@ func TestASickNodeStepsAside(t *testing.T) {
 	} {
 		for sick := message.NodeID(1); sick <= 3; sick++ {
 			t.Run(fmt.Sprint(c.sync, sick), func(t *testing.T) {
-				w := withDisks(t, "abc", newest)
+				w := withDisks(t, "abc")
 				w.setSyncTime(sick, c.sync)
 				w.writeFor(c.within)
 				w.wantShare(sick, "leads 0, in sync 0, "+c.reason)
@@ -119,7 +118,7 @@ func TestASickNodeStepsAside(t *testing.T) {
 }
 
 func TestAProbationGrowsAndLeadersReturn(t *testing.T) {
-	w := withDisks(t, "abc", newest)
+	w := withDisks(t, "abc")
 	for _, length := range []time.Duration{30 * time.Second, time.Minute} {
 		w.setSyncTime(2, forever)
 		w.writeFor(4 * time.Second)
@@ -143,7 +142,7 @@ func TestAProbationGrowsAndLeadersReturn(t *testing.T) {
 
 func TestASickNodeStaysInISRsThatNeedIt(t *testing.T) {
 	for name, least := range map[string]string{"min.insync.replicas": "3", setting.MinInsyncRacks: "2"} {
-		w := withDisks(t, "aab", newest, message.ConfigEntry{Name: name, Value: &least})
+		w := withDisks(t, "aab", message.ConfigEntry{Name: name, Value: &least})
 		w.setSyncTime(3, forever)
 		w.writeFor(4 * time.Second)
 		w.ask(message.ControllerAt(1), &message.ElectLeaders{All: true})
@@ -178,7 +177,7 @@ func TestWhatEndsAProbation(t *testing.T) {
 			w.setConfig(message.Resource{Kind: message.ResourceBroker}, setting.ProbationEnable, "false")
 		}, nil},
 	} {
-		w := withDisks(t, "abc", newest)
+		w := withDisks(t, "abc")
 		w.setSyncTime(3, forever)
 		w.writeFor(4 * time.Second)
 		w.setSyncTime(3, 0)
@@ -192,7 +191,7 @@ func TestWhatEndsAProbation(t *testing.T) {
 }
 
 func TestNewPartitionsAvoidASickNode(t *testing.T) {
-	w := withDisks(t, "abc", newest)
+	w := withDisks(t, "abc")
 	w.setSyncTime(3, forever)
 	w.writeFor(4 * time.Second)
 	w.ask(message.ControllerAt(1), &message.CreatePartitions{Topics: []message.NewPartitions{{Name: "T", Count: 9}}})
@@ -200,22 +199,8 @@ func TestNewPartitionsAvoidASickNode(t *testing.T) {
 	w.wantShare(3, "leads 0, in sync 0, disk_hangs")
 }
 
-func TestNoProbationWhileTheLevelIsHeld(t *testing.T) {
-	w := withDisks(t, "abc", message.Release{Level: message.NewestLevel, Hold: message.Level4})
-	w.lose = func(l envelope) bool {
-		m, crosses := l.msg.(message.WireMessage)
-		return crosses && message.MessageLevel(m) > message.Level4
-	}
-	w.setSyncTime(3, time.Second)
-	w.writeFor(15 * time.Second)
-	w.wantShare(3, "leads 1, in sync 3, ")
-	if w.lost > 0 {
-		t.Errorf("%d messages above the level", w.lost)
-	}
-}
-
 func TestANodeThatIsFencedAgainAndAgainIsPutOnProbation(t *testing.T) {
-	w := withDisks(t, "abc", newest)
+	w := withDisks(t, "abc")
 	flapping := others(w.image(1).Leader, 1, 2, 3)[0]
 	for _, reason := range []string{"", "", "link_unstable"} {
 		w.cut[flapping] = true

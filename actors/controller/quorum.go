@@ -77,6 +77,12 @@ func (k *Controller) stepLocal(c stage.Context, m *raftpb.Message) {
 // sendRaft sends a raft message to another member. Raft repeats lost ones, except for snapshots:
 // after one it waits for a report of the outcome.
 func (k *Controller) sendRaft(c stage.Context, m *raftpb.Message) {
+	if !k.maySendRaft(c, m) {
+		if m.GetType() == raftpb.MsgSnap {
+			k.raft.ReportSnapshot(m.GetTo(), raft.SnapshotFailure)
+		}
+		return
+	}
 	b, err := proto.Marshal(m)
 	if err != nil {
 		c.Fail(fmt.Errorf("controller: encode a raft message: %w", err))
@@ -178,7 +184,6 @@ func (k *Controller) tick(c stage.Context) {
 	if k.leader() != message.NoNode {
 		k.leaderSeenAt = k.sessions.ticks
 	}
-	k.probeOldNodes(c)
 	if k.leading {
 		k.startMemberTimeouts()
 		k.fenceExpired(c)

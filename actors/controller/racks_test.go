@@ -13,7 +13,7 @@ import (
 
 // racked starts a node in the rack of each letter. The first ones found the cluster, and the others
 // join it in turn.
-func racked(t *testing.T, founders int, racks string, release message.Release) *world {
+func racked(t *testing.T, founders int, racks string) *world {
 	o := controller.Options{Static: setting.NewValues(map[string]string{"controller.quorum.voter.timeout.ms": "5000"})}
 	for i := range founders {
 		o.Contacts = append(o.Contacts, message.NodeID(i+1))
@@ -25,7 +25,6 @@ func racked(t *testing.T, founders int, racks string, release message.Release) *
 			w.nodes[id] = newNode(id)
 		}
 		w.nodes[id].rack = racks[i : i+1]
-		w.nodes[id].release = release
 		if w.start(id); i >= founders-1 {
 			w.serving(id)
 			w.pass(time.Second)
@@ -34,8 +33,6 @@ func racked(t *testing.T, founders int, racks string, release message.Release) *
 	w.pass(3 * time.Second)
 	return w
 }
-
-var newest = message.Release{Level: message.NewestLevel}
 
 // votingRacks returns the rack of each voter, sorted.
 func (w *world) votingRacks(at message.NodeID) string {
@@ -73,7 +70,7 @@ func TestAnyRackCanBeLost(t *testing.T) {
 		racks    string
 		voters   int
 	}{{1, "abca", 3}, {4, "abca", 3}, {1, "aaabbcc", 5}, {5, "aaabbcc", 5}, {5, "aaabc", 3}, {3, "aaaabbbccc", 5}} {
-		w := racked(t, c.founders, c.racks, newest)
+		w := racked(t, c.founders, c.racks)
 		for _, rack := range []string{"a", "b", "c"} {
 			lost, rest := w.split(rack)
 			if racks := w.votingRacks(1); len(racks) != c.voters {
@@ -97,29 +94,13 @@ func TestAnyRackCanBeLost(t *testing.T) {
 }
 
 func TestVotesFollowNodesThatGetTheirRacks(t *testing.T) {
-	w := racked(t, 3, "aaaaaa", newest)
+	w := racked(t, 3, "aaaaaa")
 	for i, rack := range []string{"b", "b", "c"} {
 		w.nodes[message.NodeID(4+i)].rack = rack
 		w.restart(message.NodeID(4 + i))
 	}
 	if racks := w.votingRacks(1); racks != "aabbc" {
 		t.Fatalf("the voters are in %s", racks)
-	}
-	w.unhurt()
-}
-
-// TestVotersAreCorrectedAfterTheLastNodeIsUpgraded holds the feature level meanwhile.
-func TestVotersAreCorrectedAfterTheLastNodeIsUpgraded(t *testing.T) {
-	w := racked(t, 3, "abca", message.Release{Level: message.Level3})
-	for id := message.NodeID(1); id <= 4; id++ {
-		if racks := w.votingRacks(1); racks != "aabc" {
-			t.Fatalf("before node %d is upgraded, the voters are in %s", id, racks)
-		}
-		w.nodes[id].release = message.Release{Level: message.Level4, Hold: message.Level3}
-		w.restart(id)
-	}
-	if racks := w.votingRacks(1); racks != "abc" || w.image(1).Level() != message.Level3 {
-		t.Fatalf("the voters are in %s at level %d", racks, w.image(1).Level())
 	}
 	w.unhurt()
 }

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -24,29 +25,29 @@ func (k *Controller) handleRequest(c stage.Context, r request) {
 	if r.caller.Address == message.BrokerAt(c.Self().Node) && !k.handleOwnRequest(c, &r) {
 		return
 	}
-	mayWait := k.sessions.ticks < foundingTicks && len(k.waitingForLeader) < waitingForLeaderMax
-	if k.leading && mayWait && awaitsFounders(k.proposedImage, r.msg) {
-		k.waitingForLeader = append(k.waitingForLeader, r)
-		return
-	}
 	if k.leading {
 		k.decide(c, r)
 		return
 	}
-	if refusal := metadata.RefuseForwarding(k.image.WithProbed(k.probes.levels), r.msg); refusal != nil {
+	if refusal := metadata.RefuseForwarding(k.image, r.msg); refusal != nil {
 		c.Answer(r.caller, refusal)
 		return
 	}
 	to, refusal := k.forwardTarget(c, r), k.refusalWithoutLeader(r.msg)
-	if _, registers := r.msg.(*message.RegisterBroker); registers && k.raft != nil && to == message.NoNode && k.isMisdirected(c, r) {
-		refusal = &message.BrokerRegistered{Problem: message.Problem{Code: message.NotController}}
+	if _, registers := r.msg.(*message.RegisterBroker); registers && k.raft != nil {
+		to = k.registrationTarget(c, to)
+		refusal = cmp.Or(k.floorRefusal(c, r), refusal)
+		if to == message.NoNode && k.isMisdirected(c, r) {
+			refusal = &message.BrokerRegistered{Problem: message.Problem{Code: message.NotController}}
+		}
 	}
 	switch {
 	case to != message.NoNode:
 		k.forwarded[c.Ask(message.ControllerAt(to), r.msg, forwardTimeout)] = forward{request: r, to: to}
 	case refusal != nil:
 		c.Answer(r.caller, refusal)
-	case k.followsOther(c): // the sender's node leads now, or finds the leader by itself
+	case k.followsOther(c) && !isOwnRegistration(c, r):
+		// The sender's node leads now, or finds the leader by itself.
 		c.Answer(r.caller, &message.SenderLeads{})
 	case len(k.waitingForLeader) < waitingForLeaderMax:
 		k.waitingForLeader = append(k.waitingForLeader, r)
@@ -259,11 +260,8 @@ func (k *Controller) decide(c stage.Context, r request) {
 		c.Answer(r.caller, k.quorumDescription(c))
 		return
 	}
-	if m, registers := r.msg.(*message.RegisterBroker); registers && message.ReleaseOf(m.Endpoints).Level == 0 {
-		k.probes.start(c, m.Node, m.Incarnation)
-	}
 	k.machine.Now = c.Now()
-	d, ok := k.machine.Decide(k.proposedImage.WithProbed(k.probes.levels), k.store.nextIndex(), r.msg)
+	d, ok := k.machine.Decide(k.proposedImage, k.store.nextIndex(), r.msg)
 	if !ok {
 		panic(fmt.Sprintf("controller: the state machine does not know %T", r.msg))
 	}

@@ -117,6 +117,7 @@ func (w *world) wipe(id message.NodeID) {
 func (w *world) controller(n *node) stage.Actor {
 	o := w.opts
 	o.Directory = n.directory
+	o.Release = n.release
 	return controller.New(o)
 }
 
@@ -369,7 +370,8 @@ func (h *actorContext) Link(to message.NodeID) stage.LinkState {
 		at, frozen := w.frozenAt[n]
 		return frozen && w.patience > 0 && w.now.Sub(at) > w.patience
 	}
-	return stage.LinkState{RoundTrip: w.roundTrip, Patience: w.patience, Silent: silent(to) || silent(h.Self().Node)}
+	return stage.LinkState{RoundTrip: w.roundTrip, Patience: w.patience, Silent: silent(to) || silent(h.Self().Node),
+		MayBeOlder: w.nodes[to] != nil && w.nodes[to].release.Level < h.node.release.Level}
 }
 
 func (h *actorContext) Answer(to stage.Caller, msg any) {

@@ -124,13 +124,6 @@ func (s *Stream) changeDefinition(c stage.Context, next config.Definition, then 
 		return
 	}
 	next.Stored = next.Stored || slices.ContainsFunc(ops, func(op message.ConfigOp) bool { return op.Name == "nats.stream" })
-	if img := imageOf(c); next.Shared && img != nil {
-		// Older releases would delete the topic's records, or rename its messages.
-		if p := img.Require(message.Level3, "Changing the stream of a Kafka client's topic"); p.Code != message.OK {
-			then(c, errors.New(p.Message))
-			return
-		}
-	}
 	change := message.AlterResource{Resource: message.Resource{Kind: message.ResourceTopic, Name: s.replica.leadership.TopicName}, Ops: ops}
 	s.asked.ask(c, message.ControllerAt(c.Self().Node), &message.AlterConfigs{Resources: []message.AlterResource{change}}, func(c stage.Context, answer any) {
 		problem := problemOf(answer)
@@ -159,10 +152,6 @@ func (s *Stream) findLogEnds(c stage.Context, ends []uint64, then func(c stage.C
 	}
 	if next == s.replica.id.Index {
 		s.findLogEnds(c, append(ends, uint64(view.Bounds().LogEnd)), then)
-		return
-	}
-	if p := img.Require(message.Level3, "Changing what headers do in a topic with several partitions"); p.Code != message.OK {
-		then(c, nil, errors.New(p.Message))
 		return
 	}
 	p := t.Partition(next)

@@ -31,10 +31,10 @@ func (a *Streams) publishResponse(c stage.Context, request string, m *message.Pu
 }
 
 // deliveringNode returns the leader of the stream whose consumers a request is about. It returns
-// NoNode for other requests, and if the leader cannot relay responses.
+// NoNode for other requests.
 func deliveringNode(c stage.Context, request string) message.NodeID {
 	img := imageOf(c)
-	if img == nil || img.Level() < message.Level3 || !strings.HasPrefix(request, "$JS.API.CONSUMER.") {
+	if img == nil || !strings.HasPrefix(request, "$JS.API.CONSUMER.") {
 		return message.NoNode
 	}
 	tokens := tokensOf(request)

@@ -124,7 +124,7 @@ func (s *Stream) finishRestore(c stage.Context) {
 	next.Restoring = false
 	next.Stream = r.config
 	var history []message.ConfigOp
-	if more, img := r.subjects.History(), imageOf(c); more != "" && img != nil && img.Level() >= message.SettingLevel(setting.NATSHistory) {
+	if more := r.subjects.History(); more != "" {
 		history = []message.ConfigOp{{Name: setting.NATSHistory, Op: int8(setting.Append), Value: &more}}
 	}
 	s.save(c, func(c stage.Context) {
@@ -155,6 +155,7 @@ func (t *transfers) failRestore(c stage.Context, problem error) {
 	c.Log().Warn("stream: a restore has failed, the topic is deleted", "stream", t.replica.name, "err", problem)
 	t.endRestore(c, t.restore, nil, server.NewJSStreamRestoreError(problem))
 	t.restore = &restore{Restore: backup.AwaitRestore(c.Now())}
-	ask := imageOf(c).NewDeletion("a failed restore", message.PurgeOnRequest, message.TopicRef{ID: t.replica.id.Topic})
+	ask := &message.DeleteTopics{Topics: []message.TopicRef{{ID: t.replica.id.Topic}}, By: "a failed restore",
+		Purge: message.PurgeOnRequest}
 	t.asked.ask(c, message.ControllerAt(c.Self().Node), ask, func(stage.Context, any) {})
 }

@@ -460,7 +460,7 @@ func (a *Streams) delete(c stage.Context, m *message.NATSMessage, tokens []strin
 	if err := checkOwnsTopic(img, t); err != nil {
 		return server.NewJSStreamDeleteError(err)
 	}
-	deletion := img.NewDeletion("a NATS client", message.NoPurge, message.TopicRef{ID: t.ID})
+	deletion := &message.DeleteTopics{Topics: []message.TopicRef{{ID: t.ID}}, By: "a NATS client"}
 	a.asked.ask(c, message.ControllerAt(c.Self().Node), deletion, func(c stage.Context, answer any) {
 		if problem := problemOf(answer); problem != nil {
 			a.refuse(c, m, server.NewJSStreamDeleteError(problem))

@@ -44,7 +44,7 @@ type ReassignPartitions struct {
 	Partitions []Reassignment
 	// KeepReplicationFactor refuses a move that changes the replication factor.
 	KeepReplicationFactor bool
-	// Placement gives the request a tag of Level4, unless it is KeepPlacement.
+	// Placement gives the request a tag of its own, unless it is KeepPlacement.
 	Placement PlacementChange
 }
 

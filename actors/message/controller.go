@@ -59,7 +59,7 @@ type TopicCreated struct {
 // empty, by its id.
 type DeleteTopics struct {
 	Topics []TopicRef
-	// By describes the client, for people. It needs Level6, as Purge does.
+	// By describes the client, for people.
 	By    string
 	Purge Purge
 }
@@ -235,7 +235,7 @@ type RegisterBroker struct {
 	Rack        string
 	Endpoints   []Endpoint
 	// Lost are the partitions whose logs on the node lack committed records that they once had. With
-	// any, the request has a tag of Level3.
+	// any, the request has a tag of its own.
 	Lost []PartitionID
 }
 

@@ -1,7 +1,7 @@
 package message
 
 // DiskRoom compares the disks of a partition's replicas. A leader without room for an append sends
-// it to its in-sync followers, and each sends one back. It needs Level5.
+// it to its in-sync followers, and each sends one back.
 type DiskRoom struct {
 	// LeaderEpoch is that of the leader that asks.
 	LeaderEpoch int32

@@ -15,7 +15,7 @@ type FormerMirror struct {
 // FormerCopy is a promoted topic, with its ids here and at the source.
 type FormerCopy struct{ ID, SourceID TopicID }
 
-// FormerMirrorRecord sets or removes a former mirror. It needs Level5.
+// FormerMirrorRecord sets or removes a former mirror.
 type FormerMirrorRecord struct {
 	FormerMirror
 	Gone bool

@@ -1,7 +1,7 @@
 package message
 
 // Login names what in the metadata a client has logged in with. A request that carries it is
-// refused once that is deleted or replaced. It needs Level3.
+// refused once that is deleted or replaced.
 type Login struct {
 	// Token is the id of a delegation token; empty for a password.
 	Token string

@@ -32,12 +32,12 @@ type PartitionRecord struct {
 	LastKnownELR   []NodeID
 	Adding         []NodeID
 	Removing       []NodeID
-	// Unclean is stored from Level3 on, under a tag of its own.
+	// Unclean is stored under a tag of its own.
 	Unclean UncleanElections
 	// Emptied are the replicas that have lost records with their disks or files, and have not been in
 	// sync since. They are stored in the same way.
 	Emptied []NodeID
-	// Placement is stored from Level4 on, under a tag of its own.
+	// Placement is stored under a tag of its own.
 	Placement Placement
 }
 

@@ -2,7 +2,7 @@ package message
 
 import "github.com/troupe-broker/troupe/persistence/logview"
 
-// A mirror copies another cluster. Its state is in the metadata, from Level4 on: one record for the
+// A mirror copies another cluster. Its state is in the metadata: one record for the
 // mirror and one for its last cut, and one for each topic and partition that it has copied. See
 // docs/design/mirrors.md.
 
@@ -40,9 +40,9 @@ type Mirror struct {
 	// PromotedTopics are not copied again, even if they are deleted here.
 	PromotedTopics []string
 	// CopiedGroups have offsets from the source, so they lose those that it deletes. They are in
-	// order, and nil below Level5.
+	// order. Release 0.4.0 has stored none.
 	CopiedGroups []string
-	// Reports describe its failovers, as package mirror encodes them. They are nil below Level6.
+	// Reports describe its failovers, as package mirror encodes them.
 	Reports []string
 }
 
@@ -53,7 +53,7 @@ type MirrorCut struct {
 	// Millis is when the source took it, since 1970.
 	Millis int64
 	// Offsets are those of the cut that groups here may still lack, as package mirror encodes them.
-	// From Level5 on, it also names the topics that are at earlier cuts.
+	// It also names the topics that are at earlier cuts.
 	Offsets string
 	// OfCopies: some of the source's topics are copies themselves, so the cut can tear a transaction.
 	OfCopies bool
@@ -99,7 +99,7 @@ type Rewind struct {
 	LeaderEpoch int32
 	To          int64
 	// AsideFrom is the first offset that is set aside, if it is above To. The source has the records
-	// between them, or they are set aside already. It is 0 below Level5.
+	// between them, or they are set aside already.
 	AsideFrom int64
 }
 
@@ -176,7 +176,7 @@ const (
 	// A limited log ends at its cut instead.
 	// If it is repeated, it only raises the ends of logs that were not limited.
 	MirrorPromote
-	// MirrorRejoin is MirrorAdopt with Tails. It needs Level5.
+	// MirrorRejoin is MirrorAdopt with Tails.
 	MirrorRejoin
 )
 

@@ -2,7 +2,7 @@ package message
 
 // ResourceAccount is no resource of Kafka, and clients cannot alter it. It has what mirrors know
 // about a user or a quota of another cluster, and outlives them. Its name is that cluster's id, a
-// space, and the account's key. It needs Level5.
+// space, and the account's key.
 const ResourceAccount ResourceKind = 110
 
 // The keys of a ResourceAccount.
@@ -14,7 +14,7 @@ const (
 )
 
 // NoteAccounts asks the controller to change a key of resources of the kind ResourceAccount.
-// Results answers it, with one problem. It needs Level5.
+// Results answers it, with one problem.
 type NoteAccounts struct {
 	// Mirror is the name of the one whose source has the accounts.
 	Mirror string

@@ -1,6 +1,6 @@
 package message
 
-// FindNATSAddresses asks another node's listener where NATS clients connect to it (Level5).
+// FindNATSAddresses asks another node's listener where NATS clients connect to it.
 // NATSAddressesFound answers it.
 type FindNATSAddresses struct{}
 

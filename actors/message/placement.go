@@ -1,6 +1,6 @@
 package message
 
-// Placement is who has chosen the replicas of a partition. Below Level4 it is PlacedByPolicy.
+// Placement is who has chosen the replicas of a partition.
 type Placement int8
 
 // The placements. The last two occur only during a reassignment.
@@ -22,7 +22,7 @@ func (p Placement) IsExplicit() bool { return p == PlacedExplicitly || p == Movi
 // PlacementChange is what a ReassignPartitions does to the Placement of its partitions.
 type PlacementChange int8
 
-// The changes. All but the first need Level4.
+// The changes.
 const (
 	// KeepPlacement is for moves that a policy has planned, such as those of a balance or a drain.
 	KeepPlacement PlacementChange = iota

@@ -12,7 +12,7 @@ const (
 	DiskSlow
 	LinkUnstable
 	LinkCut
-	FollowerSlow // needs Level6
+	FollowerSlow
 )
 
 // String returns the reason as logs, metrics and vitals show it; empty for NoProbation.

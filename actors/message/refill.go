@@ -2,7 +2,7 @@ package message
 
 // RefillFetch asks another replica for committed batches that replace damaged segments of the
 // sender (actors/partition/refill.go). Unlike those of RepairFetch, they need not have the bytes of
-// the lost ones. It needs Level7.
+// the lost ones.
 type RefillFetch struct {
 	RepairFetch
 	// LogStart is the sender's. A copy that begins there needs no tombstone that was removed.

@@ -25,7 +25,7 @@ type ReplicaFetch struct {
 	// the answer does not wait for records (KIP-1166).
 	HighWatermark int64
 	// AheadBytes is how many bytes of all partitions the leader's node may have in flight to the
-	// follower's. If it is not 0, the leader may keep this fetch and send ahead (Level4).
+	// follower's. If it is not 0, the leader may keep this fetch and send ahead.
 	AheadBytes int32
 }
 
@@ -79,7 +79,7 @@ type FollowerDiskFull struct{ LeaderEpoch int32 }
 
 // RepairFetch asks another replica of the partition for the batches with the offsets from From up
 // to Next, which are damaged on the sender's disk. Only committed records are returned. With a Next
-// of 0, a follower asks to empty its log (actors/partition/recopy.go); earlier releases refuse.
+// of 0, a follower asks to empty its log (actors/partition/recopy.go).
 //
 // From a remote reader it has no answer: the replica uploads the lost object with From again.
 type RepairFetch struct {

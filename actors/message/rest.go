@@ -1,13 +1,13 @@
 package message
 
-// LeaderIdle answers a parked ReplicaFetch when the leader closes its idle log (Level4). A follower
+// LeaderIdle answers a parked ReplicaFetch when the leader closes its idle log. A follower
 // that has the same offsets rests: it sends no fetch until WakeFollower arrives.
 type LeaderIdle struct {
 	HighWatermark int64
 	LogStart      int64
 }
 
-// WakeFollower asks a follower that may rest to fetch (Level4). It has no answer. The leader
+// WakeFollower asks a follower that may rest to fetch. It has no answer. The leader
 // repeats it until a fetch arrives.
 type WakeFollower struct{}
 

@@ -12,7 +12,7 @@ const (
 )
 
 // ChangeShare changes the waiting records of a group in a partition. ShareChanged answers it once
-// that is saved. Both need Level5.
+// that is saved.
 type ChangeShare struct {
 	Partition PartitionID
 	Group     string

@@ -1,7 +1,7 @@
 package message
 
 // LookUpShareTopics asks a share group's coordinator for the topics in which the group has state.
-// It creates no group. ShareTopicsLookedUp answers it. Both need Level5 to cross between nodes.
+// It creates no group. ShareTopicsLookedUp answers it.
 type LookUpShareTopics struct {
 	Group string
 	// Partition is set by its leader, which begins the group's state if the answer has IsYoung.

@@ -3,7 +3,6 @@ package message
 import "time"
 
 // Messages by which a partition's leader learns about a member of a share group from other nodes.
-// All need Level5.
 
 // ShareMember names a member of a share group.
 type ShareMember struct{ Group, Member string }

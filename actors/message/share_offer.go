@@ -1,7 +1,7 @@
 package message
 
 // ShareOffer reports to a member's session at another node whether the sender has records for that
-// member. It is sent to SharesAt, which passes it on. It has no answer, and needs Level5. A lost
+// member. It is sent to SharesAt, which passes it on. It has no answer. A lost
 // one only costs the member a wait.
 type ShareOffer struct {
 	Group, Member string

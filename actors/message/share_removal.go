@@ -1,7 +1,6 @@
 package message
 
-// Messages that keep retention and compaction from taking unfinished records of share groups. All
-// need Level5.
+// Messages that keep retention and compaction from taking unfinished records of share groups.
 
 // ResourceQueue is no resource of Kafka, and clients can neither read nor alter it. It has the name
 // of a share group, and its keys are the topics of the last SetQueueTopics.

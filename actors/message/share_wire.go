@@ -1,6 +1,6 @@
 package message
 
-// Messages about the records of share groups that cross between nodes. All need Level4.
+// Messages about the records of share groups that cross between nodes.
 
 // ShareResult answers a request that returns no data, and refuses any other.
 type ShareResult struct{ Problem }
@@ -56,7 +56,7 @@ type DescribeShare struct {
 	From       int64
 	// State selects the listed records.
 	State DeliveryState
-	// Inspect asks for an answer that is Inspected. It needs Level5.
+	// Inspect asks for an answer that is Inspected.
 	Inspect bool
 }
 
@@ -97,7 +97,7 @@ type ShareDescribed struct {
 	Records           []QueuedRecord
 	// HeldBytes is the size of the log that only unfinished records keep from retention.
 	HeldBytes int64
-	// Inspected: HeldBytes and the last three totals cross between nodes too. It needs Level5.
+	// Inspected: HeldBytes and the last three totals cross between nodes too.
 	Inspected bool
 }
 

@@ -133,7 +133,7 @@ type FindEpochStart struct {
 }
 
 // BeforeAllEpochs as both epochs of a FindEpochStart asks for the log start, without opening the
-// log. Release 0.3.0 refuses it, because it leads in no such epoch.
+// log.
 const BeforeAllEpochs = -1
 
 // EpochStartFound has the offset at which the two diverge; the log start if that is later.

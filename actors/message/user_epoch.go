@@ -1,7 +1,7 @@
 package message
 
 // ResourceUser is no resource of Kafka, and clients can neither read nor alter it. It has the name
-// of a stored user, and needs Level6. The empty name stands for the next user that is created.
+// of a stored user. The empty name stands for the next user that is created.
 const ResourceUser ResourceKind = 115
 
 // UserEpoch is the key of a ResourceUser that distinguishes a user from a deleted namesake. It is

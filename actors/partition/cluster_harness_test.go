@@ -30,8 +30,6 @@ type cluster struct {
 	nodes      []*member // node n is at n-1
 	leadership message.Leadership
 
-	// level is the feature level in force.
-	level message.Level
 	// metadata has further records for the image of each node.
 	metadata []message.MetadataRecord
 	// rests is the option of that name.
@@ -91,7 +89,6 @@ func newCluster(t *testing.T, seed uint64, nodes int, change ...func(o *message.
 func newClusterWith(t *testing.T, seed uint64, nodes int, change func(w *cluster)) *cluster {
 	w := &cluster{t: t, seed: seed, r: rand.New(rand.NewPCG(seed, 4)), world: stage.NewScheduler(seed, noon), acked: map[int64]pending{}, refused: map[message.Code]int{}, budgets: map[message.NodeID]*[message.QuotaTypes]budget.TokenBucket{}, leadership: *testLeadership()}
 	w.lagMax = time.Second
-	w.level = message.Level4
 	w.delay = 200 * time.Microsecond
 	w.fetchBytes = 512
 	w.leadership.Replicas = nil
@@ -127,9 +124,6 @@ func (r testTransport) Send(l stage.Envelope) {
 		return
 	}
 	if l.Message != nil {
-		if level := message.MessageLevel(l.Message); level > r.level {
-			r.t.Errorf("%+v needs level %d", l.Message, level)
-		}
 		b, err := message.AppendWireMessage(bufpool.Get(4096), l.Message)
 		if m, ok := l.Message.(*message.ReplicaFetched); ok {
 			clear(m.PooledBuffer) // the sender must not use it any more
@@ -168,7 +162,7 @@ func (w *cluster) startNode(m *member) {
 	m.stage = stage.NewSimulated(w.world, options, m.lives)
 	m.stage.Spawn(message.DiskAt(m.id), disk.New(disk.Options{FileBytes: 1 << 15, GrowBytes: 1 << 12, Parallel: 1, CheckpointInterval: 20 * time.Millisecond}))
 	m.stage.Spawn(message.BrokerAt(m.id), func() stage.Actor { return &fakeBroker{w} })
-	if w.rests { // a replica reads the level when it starts
+	if w.rests {
 		w.world.RunFor(time.Millisecond)
 	}
 	m.stage.Spawn(message.PartitionAt(m.id, here), New(Options{ID: here, Leadership: w.copyLeadership(), LagMax: w.lagMax,
@@ -182,7 +176,7 @@ func (k *fakeBroker) Receive(c stage.Context) {
 	b := k.w.budgets[c.Self().Node]
 	switch m := c.Message().(type) {
 	case *stage.Started:
-		c.Publish(imageAt(k.w.t, k.w.level, k.w.metadata...))
+		c.Publish(imageAt(k.w.t, k.w.metadata...))
 	case *message.AlterPartition:
 		c.Answer(c.Caller(), &message.PartitionsAltered{Codes: []message.Code{k.w.alter(m)}})
 	case *message.ReplicaDormant:
@@ -205,10 +199,9 @@ func (k *fakeBroker) Receive(c stage.Context) {
 	}
 }
 
-// imageAt returns metadata with a feature level, and with the partition as it was created.
-func imageAt(t testing.TB, level message.Level, more ...message.MetadataRecord) *image.Image {
-	records := []message.MetadataRecord{&message.FeatureRecord{Name: message.LevelFeature, Level: int16(level)},
-		&message.TopicRecord{Name: "t", ID: here.Topic}}
+// imageAt returns metadata with the partition as it was created.
+func imageAt(t testing.TB, more ...message.MetadataRecord) *image.Image {
+	records := []message.MetadataRecord{&message.TopicRecord{Name: "t", ID: here.Topic}}
 	for i := range here.Index + 1 {
 		records = append(records, &message.PartitionRecord{Partition: message.PartitionID{Topic: here.Topic, Index: i},
 			Replicas: []message.NodeID{1}, ISR: []message.NodeID{1}, Leader: 1})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -54,9 +55,16 @@ func TestAnOldLeaderTruncatesToTheNewOne(t *testing.T) {
 }
 
 // TestAQuietFollowerReportsWithItsFetch checks that appends with pauses between them are
-// acknowledged without a separate report of each sync.
+// acknowledged without a separate report of each sync, if the leader may not send ahead.
 func TestAQuietFollowerReportsWithItsFetch(t *testing.T) {
-	w := newClusterWith(t, 1, 3, func(w *cluster) { w.level = message.Level3 })
+	w := newClusterWith(t, 1, 3, func(w *cluster) {
+		w.drop = func(e stage.Envelope) bool {
+			if m, isFetch := e.Message.(*message.ReplicaFetch); isFetch {
+				m.AheadBytes = 0
+			}
+			return false
+		}
+	})
 	defer w.close()
 	w.appendAcked(3)
 	w.reports = 0
@@ -229,9 +237,6 @@ func TestClusters(t *testing.T) {
 	for seed := range uint64(200) {
 		w := newClusterWith(t, seed, 2+int(seed%2), func(w *cluster) {
 			w.leadership.Config.MinInsyncReplicas = 1 + int32(seed/2%2)
-			if seed%5 == 0 {
-				w.level = message.Level3
-			}
 		})
 		for range 150 {
 			m := w.nodes[w.r.IntN(len(w.nodes))]

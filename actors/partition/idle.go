@@ -18,7 +18,7 @@ func (p *Partition) closeIfIdle(c stage.Context) {
 	case p.replica.SyncedEnd() < p.log.End():
 		p.commits.commit(c, p.localLog(), nil, message.Trace{})
 	default:
-		if p.carried.followersRest(c) {
+		if p.carried.Rests {
 			p.followers.letRest(c, &p.replica)
 		}
 		p.waker.stop()

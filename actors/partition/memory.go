@@ -39,10 +39,10 @@ func (m *memory) count(self message.NodeID, fetches []followerFetch, held int) {
 	}
 }
 
-// aheadBytes returns how much may be in flight between this node and one other; 0 below Level4.
+// aheadBytes returns how much may be in flight between this node and one other.
 func (m *memory) aheadBytes(c stage.Context) int32 {
 	img := nodeImage(c)
-	if img == nil || img.Level() < message.Level4 {
+	if img == nil {
 		return 0
 	}
 	return int32(min(shares.SentAhead.Of(m.limit)/int64(max(img.BrokerCount()-1, 1)), aheadBytesMax))

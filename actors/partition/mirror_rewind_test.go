@@ -30,7 +30,7 @@ func (w *cluster) wantSetAside(first, next int64) {
 
 // newRestingCopy returns three replicas that may rest.
 func newRestingCopy(t *testing.T) *cluster {
-	w := newRestingCluster(t, message.Level4)
+	w := newRestingCluster(t)
 	limited(&w.leadership)
 	w.cutAt(0, 0)
 	return w

@@ -38,7 +38,7 @@ func (p *Partition) start(c stage.Context) {
 		p.replica.Doubt()
 	}
 	// The leader may count an earlier instance or process as awake.
-	if p.carried.instances == 1 && !p.carried.Leadership.FromDisk && p.carried.followersRest(c) {
+	if p.carried.instances == 1 && !p.carried.Leadership.FromDisk && p.carried.Rests {
 		p.replica.Rest()
 	}
 	p.replica.RestorePendingISR(p.carried.proposedISR)
@@ -127,14 +127,13 @@ func (p *Partition) openLog(c stage.Context) {
 	r, fs, now := p.recovered, c.FS(), c.Now()
 	options := log.Options{FS: fs, Dir: p.carried.ID.Dir(), RecoveryPoint: r.RecoveryPoint, LogStart: r.LogStart, Suspect: r.Suspect, Reopened: p.reopened,
 		EpochLimit: p.replica.Leadership().LeaderEpoch + 1, Unreadable: p.unreadableBatches(c),
-		Config: logConfig(p.replica.Leadership()), OnlyReplica: len(p.replica.Leadership().Replicas) == 1,
-		CountsAborts: countsAborts(c)}
+		Config: logConfig(p.replica.Leadership()), OnlyReplica: len(p.replica.Leadership().Replicas) == 1}
 	p.recovered = message.Recovered{RecoveryPoint: r.RecoveryPoint, LogStart: r.LogStart}
 	loader := &producers.Loader{Ledger: p.carried.Producers, Now: now}
 	to := p.handover
 	p.openTurn = openTurn{
 		work:       func() any { return openAndReplay(fs, options, &r, loader).handOver(to) },
-		isRecovery: p.opensForRecovery(len(r.Entries) > 0),
+		isRecovery: !p.reopened && p.carried.opensForRecovery(p.replica.Leads(), len(r.Entries) > 0),
 	}
 	p.openTurn.begin(c, p.carried)
 }
@@ -143,17 +142,9 @@ func (p *Partition) openLog(c stage.Context) {
 //
 // A leader opens an idle log at its first use, which can be hours later. That counts only if all
 // turns are taken. Otherwise one such log every few seconds would excuse a slow disk.
-func (p *Partition) opensForRecovery(hasJournalEntries bool) bool {
-	if p.carried.instances > 1 || p.reopened {
-		return false
-	}
-	return hasJournalEntries || p.carried.unproven && (!p.replica.Leads() || p.carried.Restart.Recovery.IsBusy())
-}
-
-// countsAborts reports whether every release that may open the log reads indexes with that count.
-func countsAborts(c stage.Context) bool {
-	img := nodeImage(c)
-	return img != nil && img.RecordedLevel() >= message.Level6
+func (k *carried) opensForRecovery(leads, hasJournalEntries bool) bool {
+	isAwaited := k.unproven && (!leads || k.Restart.Recovery.IsBusy())
+	return k.instances == 1 && (hasJournalEntries || isAwaited)
 }
 
 // openAndReplay opens a log, replays the journal over it and loads the state of its producers.

@@ -37,8 +37,8 @@ func (t *openTurn) end(c stage.Context, shared *carried) {
 	}
 }
 
-// noteLag reports the progress of a follower that has not caught up since the node's start. end
-// is that of its log before the fetched records. A follower that lacks nothing makes no progress.
+// noteLag reports the progress of a follower that has not caught up since the node's start. Its
+// log ends at end before the fetched records. A follower that lacks nothing makes no progress.
 func (k *carried) noteLag(c stage.Context, leaderHighWatermark, end int64) {
 	if lag := leaderHighWatermark - end; k.unproven && lag > 0 && lag < k.leastLag {
 		k.leastLag = lag

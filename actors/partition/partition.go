@@ -541,9 +541,6 @@ func (p *Partition) serveRequest(c stage.Context, r request) {
 	case *logview.Damaged: // a reader has found it
 		p.damageFound(c, *m)
 	case *message.Sweep:
-		if countsAborts(c) { // the level may have risen since the log was opened
-			p.log.CountAborts()
-		}
 		if m.ForSpace {
 			p.sweepForSpace(c)
 		} else if p.sweep(c) {
@@ -558,7 +555,7 @@ func (p *Partition) serveRequest(c stage.Context, r request) {
 // setLeadership takes a new leadership record and keeps it for the next instance. It ends the epoch
 // if the leader or its epoch has changed.
 func (p *Partition) setLeadership(c stage.Context, m *message.Leadership) {
-	if m.LeaderEpoch > p.replica.Leadership().LeaderEpoch && p.carried.followersRest(c) {
+	if m.LeaderEpoch > p.replica.Leadership().LeaderEpoch && p.carried.Rests {
 		p.replica.Rest()
 	}
 	cut := p.replica.Leadership().Mirror

@@ -22,7 +22,6 @@ type queueCluster struct {
 func newQueueCluster(t *testing.T, topic string, change ...func(*setting.Topic)) *queueCluster {
 	w := &queueCluster{permitted: -1}
 	w.cluster = newClusterWith(t, 1, 3, func(w *cluster) {
-		w.level = message.Level5
 		w.rests = true
 		w.leadership.Config.RetentionBytes = 0
 		for _, f := range change {

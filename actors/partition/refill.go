@@ -47,15 +47,9 @@ type refillRead struct {
 	err error
 }
 
-// refillsLogs reports whether every node knows RefillFetch and the files of a refill.
-func refillsLogs(c stage.Context) bool {
-	img := nodeImage(c)
-	return img != nil && img.RecordedLevel() >= message.Level7
-}
-
 // begin starts an attempt on the first damaged range, unless one runs or has just failed.
 func (r *refill) begin(c stage.Context, l localLog, d logview.Damaged, passes *compaction) {
-	if l.Refill() != nil || c.Now().Before(r.retryAt) || d.Next > l.shared || !refillsLogs(c) || !passes.cancel(c, l) {
+	if l.Refill() != nil || c.Now().Before(r.retryAt) || d.Next > l.shared || !passes.cancel(c, l) {
 		return
 	}
 	*r = refill{isPrefix: r.isPrefix, failures: r.failures}

@@ -12,9 +12,8 @@ import (
 )
 
 // neededPair returns two replicas with several segments that min.insync.replicas both needs.
-func neededPair(t *testing.T, seed uint64, level message.Level) *cluster {
+func neededPair(t *testing.T, seed uint64) *cluster {
 	w := newClusterWith(t, seed, 2, func(w *cluster) {
-		w.level = level
 		w.leadership.Config.MinInsyncReplicas = 2
 	})
 	t.Cleanup(w.close)
@@ -43,7 +42,7 @@ func (m *member) bounds() logview.Bounds {
 
 func TestANeededReplicaHealsWithinTheISR(t *testing.T) {
 	for seed := range uint64(8) {
-		w := neededPair(t, seed, message.Level7)
+		w := neededPair(t, seed)
 		w.loseSegment(w.nodes[1], int(seed%4))
 		for range 40 {
 			w.appendAcked(1)
@@ -61,7 +60,7 @@ func TestANeededReplicaHealsWithinTheISR(t *testing.T) {
 
 func TestReplicasThatLackDifferentSegmentsHealEachOther(t *testing.T) {
 	for seed := range uint64(4) {
-		w := neededPair(t, seed, message.Level7)
+		w := neededPair(t, seed)
 		w.loseSegment(w.nodes[seed%2], 1)
 		w.loseSegment(w.nodes[1-seed%2], 2+int(seed/2))
 		w.world.RunFor(30 * time.Second)
@@ -70,30 +69,26 @@ func TestReplicasThatLackDifferentSegmentsHealEachOther(t *testing.T) {
 	}
 }
 
-// TestADamagedFollowerIsKnownUntilItHeals also has a cluster that is held at level 6, where the
-// follower waits. Its node's readiness does not wait that long.
+// TestADamagedFollowerIsKnownUntilItHeals loses the refill for longer than readiness waits.
 func TestADamagedFollowerIsKnownUntilItHeals(t *testing.T) {
-	for _, level := range []message.Level{message.Level6, message.Level7} {
-		w := neededPair(t, 1, level)
-		w.drop = func(e stage.Envelope) bool {
-			_, isRefill := e.Message.(*message.RefillFetched)
-			return isRefill
-		}
-		w.loseSegment(w.nodes[1], 1)
-		w.world.RunFor(2 * time.Second)
-		if b := w.nodes[1].bounds(); b.Damaged != 1 || !b.Healing {
-			t.Errorf("level %d, at first: %+v", level, b)
-		}
-		w.world.RunFor(20 * time.Second)
-		if b := w.nodes[1].bounds(); b.Damaged != 1 || b.Healing || !w.nodes[0].bounds().DamagedFollowers.Has(2) {
-			t.Errorf("level %d, later: %+v, and the leader %+v", level, b, w.nodes[0].bounds())
-		}
-		w.drop = nil
-		w.world.RunFor(20 * time.Second)
-		isWhole, isKnown := w.nodes[1].bounds().Damaged == 0, w.nodes[0].bounds().DamagedFollowers.Has(2)
-		if isWhole != (level == message.Level7) || isKnown == isWhole {
-			t.Errorf("level %d: whole %v, known as damaged %v", level, isWhole, isKnown)
-		}
+	w := neededPair(t, 1)
+	w.drop = func(e stage.Envelope) bool {
+		_, isRefill := e.Message.(*message.RefillFetched)
+		return isRefill
+	}
+	w.loseSegment(w.nodes[1], 1)
+	w.world.RunFor(2 * time.Second)
+	if b := w.nodes[1].bounds(); b.Damaged != 1 || !b.Healing {
+		t.Errorf("at first: %+v", b)
+	}
+	w.world.RunFor(20 * time.Second)
+	if b := w.nodes[1].bounds(); b.Damaged != 1 || b.Healing || !w.nodes[0].bounds().DamagedFollowers.Has(2) {
+		t.Errorf("later: %+v, and the leader %+v", b, w.nodes[0].bounds())
+	}
+	w.drop = nil
+	w.world.RunFor(20 * time.Second)
+	if w.nodes[1].bounds().Damaged != 0 || w.nodes[0].bounds().DamagedFollowers.Has(2) {
+		t.Errorf("in the end: %+v, and the leader %+v", w.nodes[1].bounds(), w.nodes[0].bounds())
 	}
 }
 

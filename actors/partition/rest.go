@@ -21,15 +21,6 @@ const wakeBackoffMin = 20 * time.Millisecond
 // retryWake is the partition's message to itself: a follower may have missed WakeFollower.
 type retryWake struct{}
 
-// followersRest reports whether every node knows the messages about resting followers.
-func (o *Options) followersRest(c stage.Context) bool {
-	if !o.Rests {
-		return false
-	}
-	img := nodeImage(c)
-	return img != nil && img.Level() >= message.Level4
-}
-
 // letRest answers the parked fetches of the followers that have everything.
 func (f *followers) letRest(c stage.Context, r *replica.Replica) {
 	f.fetches = slices.DeleteFunc(f.fetches, func(q followerFetch) bool {
@@ -50,8 +41,7 @@ type waker struct {
 	backoff time.Duration
 }
 
-// wake sends WakeFollower, unless the pause after the last one still runs. The timer also runs
-// below Level4, because a follower may learn of that level before its leader does.
+// wake sends WakeFollower, unless the pause after the last one still runs.
 func (w *waker) wake(c stage.Context, r *replica.Replica, o *Options) {
 	resting := r.RestingFollowers()
 	if len(resting) == 0 {
@@ -61,10 +51,8 @@ func (w *waker) wake(c stage.Context, r *replica.Replica, o *Options) {
 	if w.retry.IsSet() {
 		return
 	}
-	if o.followersRest(c) {
-		for _, node := range resting {
-			c.Send(message.PartitionAt(node, o.ID), &message.WakeFollower{})
-		}
+	for _, node := range resting {
+		c.Send(message.PartitionAt(node, o.ID), &message.WakeFollower{})
 	}
 	w.backoff = min(max(2*w.backoff, wakeBackoffMin), o.FetchBackoffMax)
 	w.timer = w.retry.Set(c, w.backoff, &retryWake{})

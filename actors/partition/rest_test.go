@@ -11,10 +11,9 @@ import (
 
 // newRestingCluster returns three nodes whose replicas may rest. A follower that is not woken stays
 // in the ISR for longer than appendAcked waits.
-func newRestingCluster(t *testing.T, level message.Level) *cluster {
+func newRestingCluster(t *testing.T) *cluster {
 	w := newClusterWith(t, 1, 3, func(w *cluster) {
 		w.rests = true
-		w.level = level
 		w.lagMax = time.Hour
 	})
 	t.Cleanup(w.close)
@@ -61,7 +60,7 @@ func (w *cluster) requireSilence(during func()) {
 }
 
 func TestANewPartitionIsDormantUntilItsFirstRecord(t *testing.T) {
-	w := newRestingCluster(t, message.Level4)
+	w := newRestingCluster(t)
 	w.requireDormant(w.nodes...)
 	w.requireSilence(func() { w.sweep(w.nodes...) })
 	w.requireDormant(w.nodes...)
@@ -75,7 +74,7 @@ func TestANewPartitionIsDormantUntilItsFirstRecord(t *testing.T) {
 // TestAFailoverLeavesAnIdlePartitionAlone also checks that the next leader, which was sent no
 // leadership record, accepts the first batch at once.
 func TestAFailoverLeavesAnIdlePartitionAlone(t *testing.T) {
-	w := newRestingCluster(t, message.Level4)
+	w := newRestingCluster(t)
 	w.idleAfterAppends()
 	w.requireSilence(func() {
 		w.world.RunFor(3 * fetchTimeout)
@@ -93,7 +92,7 @@ func TestAFailoverLeavesAnIdlePartitionAlone(t *testing.T) {
 }
 
 func TestALostWakeIsRepeated(t *testing.T) {
-	w := newRestingCluster(t, message.Level4)
+	w := newRestingCluster(t)
 	w.idleAfterAppends()
 	wakes := 0
 	w.drop = func(env stage.Envelope) bool {
@@ -113,7 +112,7 @@ func TestALostWakeIsRepeated(t *testing.T) {
 
 // TestAFollowerWithoutTheHighWatermarkDoesNotRest loses the offsets that are sent ahead.
 func TestAFollowerWithoutTheHighWatermarkDoesNotRest(t *testing.T) {
-	w := newRestingCluster(t, message.Level4)
+	w := newRestingCluster(t)
 	w.appendAcked(3)
 	w.world.RunFor(time.Hour - time.Minute) // the check of the ISR is over
 	w.drop = func(env stage.Envelope) bool {
@@ -134,7 +133,7 @@ func TestAFollowerWithoutTheHighWatermarkDoesNotRest(t *testing.T) {
 }
 
 func TestARestingFollowerRejoinsTheISR(t *testing.T) {
-	w := newRestingCluster(t, message.Level4)
+	w := newRestingCluster(t)
 	w.idleAfterAppends()
 	w.leadership.ISR = []message.NodeID{1, 2}
 	w.sendLeadership()
@@ -144,26 +143,10 @@ func TestARestingFollowerRejoinsTheISR(t *testing.T) {
 	}
 }
 
-// TestNoFollowerRestsBelowLevel4 relies on the transport, which refuses the messages of that level.
-func TestNoFollowerRestsBelowLevel4(t *testing.T) {
-	w := newRestingCluster(t, message.Level3)
-	w.appendAcked(3)
-	w.world.RunFor(w.lagMax)
-	w.sweep(w.nodes...)
-	for _, m := range w.nodes {
-		if m.dormant {
-			t.Errorf("node %d is dormant", m.id)
-		}
-	}
-	w.kill(w.nodes[0])
-	w.fence()
-	w.appendAcked(3)
-}
-
 // TestAnUnusedPartitionIsReadableBelowItsMinISR has a leader that opens its log for the first time
 // after a follower was lost.
 func TestAnUnusedPartitionIsReadableBelowItsMinISR(t *testing.T) {
-	w := newRestingCluster(t, message.Level4)
+	w := newRestingCluster(t)
 	w.leadership.Config.MinInsyncReplicas = 3
 	w.kill(w.nodes[2])
 	w.fence()
@@ -176,7 +159,7 @@ func TestAnUnusedPartitionIsReadableBelowItsMinISR(t *testing.T) {
 // records would serve them again as the next leader.
 func TestFollowersLearnWhatRetentionHasDeleted(t *testing.T) {
 	for _, resting := range []bool{false, true} {
-		w := newRestingCluster(t, message.Level4)
+		w := newRestingCluster(t)
 		w.appendAcked(30)
 		w.world.RunFor(time.Second)
 		if resting {
@@ -201,7 +184,7 @@ func TestFollowersLearnWhatRetentionHasDeleted(t *testing.T) {
 // TestTheFirstRecordOfAPartitionKeepsItsISR has followers that fetch only after the first append.
 // The time for which they have rested is no lag.
 func TestTheFirstRecordOfAPartitionKeepsItsISR(t *testing.T) {
-	w := newRestingCluster(t, message.Level4)
+	w := newRestingCluster(t)
 	w.world.RunFor(2 * w.lagMax)
 	before := w.leadership.PartitionEpoch
 	w.appendAcked(1)

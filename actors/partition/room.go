@@ -44,10 +44,9 @@ func (l localLog) admitMove(c stage.Context) error {
 }
 
 // pollForRoom asks the followers whether they have the room that this leader lacks. It reports
-// false if the cause is another, or if they cannot be asked.
+// false if the cause is another.
 func (a *activity) pollForRoom(c stage.Context, l localLog, cause error) bool {
-	img := nodeImage(c)
-	if !l.open || !errors.Is(cause, vfs.ErrDiskFull) || img == nil || img.Level() < message.Level5 {
+	if !l.open || !errors.Is(cause, vfs.ErrDiskFull) {
 		return false
 	}
 	if a.roomPoll == nil {

@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -14,7 +13,6 @@ func TestFullLeaderHandsOverOnlyToRoom(t *testing.T) {
 		full, minISR, changes int32
 	}{{1, 2, 1}, {2, 1, 1}, {2, 2, 0}, {3, 1, 0}} {
 		w := newClusterWith(t, 5, 3, func(w *cluster) {
-			w.level = message.Level5
 			w.leadership.Config.MinInsyncReplicas = c.minISR
 		})
 		w.appendAcked(5)

@@ -113,34 +113,30 @@ func TestAWriteTakesOneRoundTrip(t *testing.T) {
 }
 
 // TestOnePartitionFillsTheLink checks a backlog of 200 fetches. It takes a few round trips, in
-// which the window doubles. Below Level4 it takes one for each fetch.
+// which the window doubles.
 func TestOnePartitionFillsTheLink(t *testing.T) {
-	for level, want := range map[message.Level][2]time.Duration{message.Level3: {200, 210}, message.Level4: {1, 10}} {
-		w := newDistantCluster(t, func(w *cluster) { w.level = level })
-		if trips := slices.Max(w.load(200, 600, 0)) / roundTrip; trips < want[0] || trips > want[1] {
-			t.Errorf("level %d: %d round trips", level, trips)
-		}
-		w.checkCopies()
+	w := newDistantCluster(t, func(*cluster) {})
+	if trips := slices.Max(w.load(200, 600, 0)) / roundTrip; trips < 1 || trips > 10 {
+		t.Errorf("%d round trips", trips)
 	}
+	w.checkCopies()
 }
 
 // TestSendingAheadTakesNoMoreMessagesNearby checks slow and fast producers without a distance.
 func TestSendingAheadTakesNoMoreMessagesNearby(t *testing.T) {
-	for _, pause := range []time.Duration{50 * time.Microsecond, time.Millisecond, 20 * time.Millisecond} {
-		sent := map[message.Level]int{}
-		for _, level := range []message.Level{message.Level3, message.Level4} {
-			w := newDistantCluster(t, func(w *cluster) {
-				w.delay = 200 * time.Microsecond
-				w.level = level
-			})
-			w.drop = func(stage.Envelope) bool {
-				sent[level]++
-				return false
-			}
-			w.load(300, 1, pause)
+	// The same appends take so many messages with a fetch for each batch.
+	for pause, byFetches := range map[time.Duration]int{
+		50 * time.Microsecond: 90, time.Millisecond: 1250, 20 * time.Millisecond: 2402,
+	} {
+		sent := 0
+		w := newDistantCluster(t, func(w *cluster) { w.delay = 200 * time.Microsecond })
+		w.drop = func(stage.Envelope) bool {
+			sent++
+			return false
 		}
-		if sent[message.Level4] > sent[message.Level3]*21/20 {
-			t.Errorf("an append every %v: messages by level: %v", pause, sent)
+		w.load(300, 1, pause)
+		if sent > byFetches*21/20 {
+			t.Errorf("an append every %v takes %d messages, and fetches took %d", pause, sent, byFetches)
 		}
 	}
 }

@@ -44,7 +44,7 @@ func TestAFollowerUploadsALostObjectAgain(t *testing.T) {
 }
 
 func TestUploadsAndRetentionGoOnWithoutTheNewestObject(t *testing.T) {
-	w := newTieredClusterAt(t, 1, 1, message.Level6)
+	w := newTieredCluster(t, 1, 1)
 	defer w.close()
 	w.appendAcked(60)
 	w.world.RunFor(time.Minute)
@@ -84,24 +84,11 @@ func (w *tieredCluster) takeAway(name string) (putBack func()) {
 
 // newUploaded returns a cluster whose records are in both tiers until the next sweep.
 func newUploaded(t *testing.T, nodes int) *tieredCluster {
-	w := newTieredClusterAt(t, 1, nodes, message.Level5)
+	w := newTieredCluster(t, 1, nodes)
 	t.Cleanup(w.close)
 	w.appendAcked(60)
 	w.world.RunFor(time.Minute)
 	return w
-}
-
-func TestNoPlaceholderIsWrittenBelowLevel6(t *testing.T) {
-	w := newUploaded(t, 1)
-	putBack, before := w.takeAway(w.leadership.Tier.Manifest.Object), w.puts
-	w.appendAcked(20)
-	w.world.RunFor(time.Minute)
-	if w.puts != before {
-		t.Errorf("%d uploads follow the lost object", w.puts-before)
-	}
-	putBack()
-	w.world.RunFor(time.Minute)
-	w.wantAllUploaded()
 }
 
 // wantStartsAfterSweep checks that each disk begins within a range of offsets.

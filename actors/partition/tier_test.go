@@ -43,12 +43,7 @@ func (w *tieredCluster) ReadAt(name string, into []byte, position int64) error {
 }
 
 func newTieredCluster(t *testing.T, seed uint64, nodes int) *tieredCluster {
-	return newTieredClusterAt(t, seed, nodes, message.Level4)
-}
-
-func newTieredClusterAt(t *testing.T, seed uint64, nodes int, level message.Level) *tieredCluster {
 	w := &tieredCluster{cluster: newClusterWith(t, seed, nodes, func(c *cluster) {
-		c.level = level
 		l := &c.leadership
 		l.Config.CleanupDelete = true
 		l.Config.RetentionMillis = -1

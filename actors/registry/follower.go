@@ -79,7 +79,7 @@ func (f *follower) beginRound(c stage.Context) {
 	f.began = c.Now()
 	img := imageOf(c)
 	t := img.Topic(message.SchemasTopic)
-	switch p := checkTopic(img, t); {
+	switch p := checkTopic(t); {
 	case !hasJoined(c, img):
 		f.failRound(c, notJoined)
 	case t == nil && !f.usesTopic():

@@ -57,7 +57,6 @@ func (c *cluster) copyRecords(cut int64, records ...catalog.Record) {
 
 func TestCopyOfAMirrorIsReadUpToItsCut(t *testing.T) {
 	c := startCluster(t, 3)
-	c.await("the feature level of mirrors", func() bool { return c.at.Image().Level() >= message.Level4 })
 	c.decide(&message.SetMirror{Mirror: message.Mirror{Name: "m", ID: mirrorID, Version: 1, HasCuts: true, SourceCluster: "other"}})
 	c.alterCopy(message.MirrorCreate)
 	c.sync(true)

@@ -51,17 +51,17 @@ func hasJoined(c stage.Context, img *image.Image) bool { return img.Broker(c.Sel
 func isLasting(p message.Problem) bool { return p.Code == message.InvalidPartitions }
 
 // checkTopic refuses a cluster or a topic that the registry cannot work with. The topic may be nil.
-func checkTopic(img *image.Image, t *image.Topic) message.Problem {
+func checkTopic(t *image.Topic) message.Problem {
 	if t != nil && len(t.Partitions) != 1 {
 		return problemf(message.InvalidPartitions, "the topic _schemas has %d partitions, and the registry needs it to have one", len(t.Partitions))
 	}
-	return img.Require(message.Level3, "the schema registry")
+	return message.Problem{}
 }
 
 // findLeader returns the topic, if it has a leader that may be asked.
 func findLeader(img *image.Image) (*image.Topic, message.Problem) {
 	t := img.Topic(message.SchemasTopic)
-	switch p := checkTopic(img, t); {
+	switch p := checkTopic(t); {
 	case p.Code != message.OK:
 		return nil, p
 	case t == nil:

@@ -12,7 +12,7 @@ const acknowledgePatience = 8 * time.Second
 
 // mayRestoreLocks reports whether acknowledgements have to wait for the stored state.
 func (s *Share) mayRestoreLocks() bool {
-	return !s.store.loaded && s.store.exists() && s.image.Level() >= message.Level5
+	return !s.store.loaded && s.store.exists()
 }
 
 // serveAcknowledgements answers a request, unless it has to wait and is not overdue.

@@ -15,7 +15,6 @@ type group struct {
 	name     string
 	settings setting.Share
 	permit   permit.Permit
-	level    message.Level
 	// state is nil until the group's first fetch has found its start offset.
 	state *delivery.Queue
 	// usedAt is when a request last named the group. The log is not read for it before the first.
@@ -53,9 +52,7 @@ func (g *group) configure(p *partition) {
 	g.permit = rights
 	g.caughtUp = g.caughtUp && s.Index == g.settings.Index
 	g.settings = s
-	g.level = p.image.Level()
 	if g.state != nil {
-		g.state.SetLevel(g.level)
 		g.state.Configure(s)
 	}
 }
@@ -67,7 +64,6 @@ func (g *group) setState(state *delivery.Queue) {
 	g.caughtUp = false
 	g.problem = message.Problem{}
 	if state != nil {
-		state.SetLevel(g.level)
 		state.Configure(g.settings)
 		g.lostLogged = state.Deleted()
 	}

@@ -23,7 +23,7 @@ func (k *keepAlive) advance(c stage.Context, g *group, p *partition) {
 	}
 	k.askAt = c.Now().Add(keepAlivePause)
 	at, ok := p.coordinator(message.OffsetsTopic, g.name)
-	if !ok || g.level < message.Level5 {
+	if !ok {
 		return
 	}
 	k.asking = true

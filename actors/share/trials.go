@@ -119,7 +119,7 @@ func (ts *trials) acquire(c stage.Context, g *group, p *partition, m *message.Ac
 // at a time, so that the others go on working.
 func (ts *trials) begin(c stage.Context, g *group, p *partition, member string) {
 	suspects, due, repeated := g.state.Suspects()
-	if !due || g.level < message.Level5 {
+	if !due {
 		return
 	}
 	for _, t := range ts.list {

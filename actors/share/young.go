@@ -31,8 +31,7 @@ func (s *Share) findStart(c stage.Context, name string, since time.Time) (settle
 	if g := s.findGroup(name); g != nil && g.state != nil {
 		return true
 	}
-	at, _ := s.coordinator(message.OffsetsTopic, name)
-	if s.image.Topic(message.OffsetsTopic) == nil || (s.image.Level() < message.Level5 && at.Node != c.Self().Node) {
+	if s.image.Topic(message.OffsetsTopic) == nil {
 		return true
 	}
 	g, refused := s.useGroup(name)

@@ -50,6 +50,8 @@ type LinkState struct {
 	Patience time.Duration
 	// Silent is set from then until anything arrives from the node. It may be set before PeerDown.
 	Silent bool
+	// MayBeOlder is set unless the node is known to run this release or a later one.
+	MayBeOlder bool
 }
 
 // errPeerDown is reported for a watched actor on an unreachable node. The actor may still be

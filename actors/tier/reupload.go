@@ -15,11 +15,10 @@ import (
 //
 //	reader ─RepairFetch─▶ each replica ─Upload below the tier's end─▶ its uploader ─PUT─▶ store
 
-// askReplicas has the object with an offset uploaded again. Nodes below Level6 cannot read a
-// manifest that has changed in that upload.
+// askReplicas has the object with an offset uploaded again.
 func (r *Reader) askReplicas(c stage.Context, id message.PartitionID, offset int64) {
 	_, p := r.image.Partition(id)
-	if p == nil || r.image.Level() < message.Level6 {
+	if p == nil {
 		return
 	}
 	for _, node := range p.Replicas {

@@ -25,24 +25,21 @@ func TestReaderServesAllButTheLostNewestObject(t *testing.T) {
 }
 
 func TestReaderAsksAllReplicasWhileAnObjectIsLost(t *testing.T) {
-	for level, want := range map[message.Level]int{message.Level5: 0, message.Level6: 2} {
-		r := newReaderRig(t, "")
-		r.upload(0, 2, 10)
-		id := message.PartitionID{Topic: message.TopicID{1}}
-		img, _, err := image.Empty().Apply(1, &message.FeatureRecord{Name: message.LevelFeature, Level: int16(level)},
-			&message.TopicRecord{Name: "orders", ID: id.Topic},
-			&message.PartitionRecord{Partition: id, Replicas: []message.NodeID{1, 2}},
-			&message.TierRecord{Partition: id, Tier: *r.tier})
-		r.check(err)
-		r.Instance = stage.ActorFunc(func(c stage.Context) { r.reader.Receive(imageContext{c, img}) })
-		r.check(r.store.Delete(r.objects[0]))
-		r.Request(message.ConnectionAt(1, 1), readOfOne(id, r.tier, 0))
-		for round := range 2 {
-			if sent := stagetest.Take[*message.RepairFetch](r.Actor); len(sent) != want {
-				t.Errorf("level %d, round %d: %+v", level, round, sent)
-			}
-			r.Advance(damageRecheck)
+	r := newReaderRig(t, "")
+	r.upload(0, 2, 10)
+	id := message.PartitionID{Topic: message.TopicID{1}}
+	img, _, err := image.Empty().Apply(1, &message.TopicRecord{Name: "orders", ID: id.Topic},
+		&message.PartitionRecord{Partition: id, Replicas: []message.NodeID{1, 2}},
+		&message.TierRecord{Partition: id, Tier: *r.tier})
+	r.check(err)
+	r.Instance = stage.ActorFunc(func(c stage.Context) { r.reader.Receive(imageContext{c, img}) })
+	r.check(r.store.Delete(r.objects[0]))
+	r.Request(message.ConnectionAt(1, 1), readOfOne(id, r.tier, 0))
+	for round := range 2 {
+		if sent := stagetest.Take[*message.RepairFetch](r.Actor); len(sent) != 2 {
+			t.Errorf("round %d: %+v", round, sent)
 		}
+		r.Advance(damageRecheck)
 	}
 }
 

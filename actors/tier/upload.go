@@ -2,7 +2,6 @@ package tier
 
 import (
 	"cmp"
-	"fmt"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -52,15 +51,11 @@ func (d *uploaderJobDone) checkObjects(store logview.Store, m *message.CheckObje
 // upload writes the next object of a partition, and returns the tier that has it; nil if there is
 // no batch to upload.
 func (d *uploaderJobDone) upload(
-	store logview.Store, m *message.Upload, level message.Level, nonce uint64, now time.Time,
+	store logview.Store, m *message.Upload, nonce uint64, now time.Time,
 ) (*logview.Tier, error) {
 	b, before := d.builder, m.View.Bounds().Tier
 	// First, so that a store that is down costs no reading of the log.
 	earlier, err := d.readManifest(store, before, now)
-	if earlier.IsSalvaged() && level < message.Level6 { // the new manifest would have a placeholder
-		return nil, fmt.Errorf("the newest object %s is lost: put it back, or raise the feature level to %d",
-			before.Manifest.Object, message.Level6)
-	}
 	if err == nil {
 		err = readBatches(b, m)
 	}

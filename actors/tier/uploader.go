@@ -219,10 +219,6 @@ func (u *Uploader) startUpload(c stage.Context, job uploaderJob) {
 		u.builders = u.builders[:n-1]
 	}
 	store, m, nonce, now := u.store, u.fitMemory(c, job.request.(*message.Upload)), c.Rand().Uint64(), c.Now()
-	level := message.Level1
-	if img := publishedImage(c); img != nil {
-		level = img.Level()
-	}
 	c.Offload(uploadCost, func() any {
 		if isReupload(m) {
 			bytes, err := reupload(store, done.builder, *m, now)
@@ -230,7 +226,7 @@ func (u *Uploader) startUpload(c stage.Context, job uploaderJob) {
 			done.answer = &message.TierPrepared{Bytes: bytes, Err: err}
 			return done
 		}
-		after, err := done.upload(store, m, level, nonce, now)
+		after, err := done.upload(store, m, nonce, now)
 		prepared := &message.TierPrepared{Tier: after, Err: err}
 		if after != nil {
 			prepared.Bytes = int64(done.builder.Len())

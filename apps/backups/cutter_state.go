@@ -43,7 +43,6 @@ func (before partitionStates) next(s *source, stored storedProgress, at time.Tim
 		p.frontier = max(p.frontier, q.Frontier())
 		values := map[string][]byte{}
 		kept := q.Truncated(q.Generation(), keptOf(q, s.bounds.Start, s.bounds.End, s.UncleanEpoch))
-		kept.SetLevel(message.Level5) // the mirror leaves out what its own cluster cannot store
 		for _, e := range kept.Changes(nil) {
 			values[e.Name] = []byte(e.Value)
 		}

@@ -1,18 +1,27 @@
 package backups
 
 import (
+	"maps"
 	"slices"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/backup"
 )
 
+// replaceEditions gives the backup's queues ordinary settings in place of their stored editions.
+func (r *restoration) replaceEditions() {
+	for i, c := range r.catalog.Configs {
+		if isOfGroup(c) {
+			r.catalog.Configs[i].Values = setting.WithoutEdition(c.Values, r.catalog.Level)
+		}
+	}
+}
+
 // warnOfEditions names the queues that may come from release 0.4.0. Its backups can equal those of
-// 0.5.0, so the queues get edition 0.5, which runs no job early and keeps letters at retention.
+// 0.5.0, so the queues get today's defaults, which run no job early and keep letters at retention.
 func (r *restoration) warnOfEditions() {
-	isKnown := r.catalog.Level != 0 || showsLevel5(&r.catalog.Metadata)
-	if isKnown || !r.wants(Settings) || r.clusterLevel() < message.Level6 {
+	if r.catalog.Level != 0 || isAfterRelease04(&r.catalog.Metadata) || !r.wants(Settings) {
 		return
 	}
 	restored := r.shareGroups()
@@ -20,22 +29,26 @@ func (r *restoration) warnOfEditions() {
 		if !isOfGroup(c) || (len(r.Topics) > 0 && !slices.Contains(restored, c.Name)) {
 			continue
 		}
-		if setting.KeepEdition(c.Values, int(message.Level4), int(r.clusterLevel()))[setting.Edition] != "" {
+		rules := setting.WithoutEdition(c.Values, setting.Edition04Level)
+		maps.DeleteFunc(rules, func(name, value string) bool { return c.Values[name] == value })
+		if len(rules) > 0 {
 			r.warnf("the backup does not show whether the queue %s is from release 0.4.0 or 0.5.0: "+
-				"it gets the defaults of 0.5.0, unless its group has share.edition=0.4", c.Name)
+				"for the rules of 0.4.0, set %s on its group before the restore", c.Name, protocol.SettingsText(rules))
 		}
 	}
 }
 
-// showsLevel5 reports whether a backup has a setting or a state of that level or above.
-func showsLevel5(m *backup.Metadata) bool {
+// settingsOf05 are the settings that release 0.5.0 has added, apart from those of authors.
+var settingsOf05 = []string{setting.ProbationEnable, setting.ProbationMillis, "deletion.protection",
+	protocol.OriginTopics, protocol.QueuePaused, protocol.QueueKeepAlive, protocol.QueueTTLFrom,
+	protocol.QueueHoldsRetention, "group.share.max.record.lock.duration.ms", "group.share.max.delivery.count.limit"}
+
+// isAfterRelease04 reports whether a backup has a setting or a state that release 0.4.0 lacks.
+func isAfterRelease04(m *backup.Metadata) bool {
 	hasSetting := func(values map[string]string) bool {
-		for name, value := range values {
-			if setting.ValueLevel(name, value) >= int(message.Level5) {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(slices.Collect(maps.Keys(values)), func(name string) bool {
+			return setting.IsAuthor(name) || slices.Contains(settingsOf05, name)
+		})
 	}
 	hasState := func(p backup.Partition) bool {
 		return slices.ContainsFunc(p.Shares, func(s backup.Share) bool { return len(s.Level5) > 0 })

@@ -76,6 +76,7 @@ func (r *restoration) plan(ctx context.Context) error {
 		return err
 	}
 	r.dropCopiedShareState()
+	r.replaceEditions()
 	r.result.Backup = summarize(r.catalog)
 	r.result.TakenOverFrom = r.cluster.TakeOverFrom
 	for _, warning := range r.catalog.Warnings {

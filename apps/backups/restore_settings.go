@@ -12,9 +12,6 @@ var closedScopes = map[message.ResourceKind]setting.Scope{
 	message.ResourceClientMetrics: setting.OfMetrics,
 }
 
-// clusterLevel returns the feature level of the cluster that is restored into.
-func (r *restoration) clusterLevel() message.Level { return r.cluster.Level }
-
 // leavesOut reports whether the cluster does not know a saved setting, and then warns of the loss.
 // A name that this program lacks is from a later release, so only a later cluster gets it.
 func (r *restoration) leavesOut(kind message.ResourceKind, owner, name string) bool {

@@ -3,7 +3,6 @@ package backups
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -49,15 +48,12 @@ func (r *restoration) listGroups(ctx context.Context) (listed kadm.ListedGroups,
 	return listed, nil
 }
 
-// checkShareGroups refuses a cluster that cannot take the state of share groups. Members are no
-// obstacle, since they get nothing from a topic that is being restored.
+// checkShareGroups refuses a cluster with other groups under the share groups' names. Members are
+// no obstacle, since they get nothing from a topic that is being restored.
 func (r *restoration) checkShareGroups(ctx context.Context) error {
 	groups := r.shareGroups()
 	if len(groups) == 0 {
 		return nil
-	}
-	if !r.cluster.HasShareGroups {
-		return errors.New("the backup has share groups, which need feature level 4: finish the upgrade, or leave them out with --skip groups,settings")
 	}
 	listed, err := r.listGroups(ctx)
 	taken := filter(groups, func(name string) bool {
@@ -114,11 +110,7 @@ func (f *filler) saveShares(ctx context.Context) error {
 	}
 	size := func(v backup.Value) int { return 32 + 2*(len(v.Name)+len(v.Value)) }
 	for _, share := range f.saved.Partitions[f.index].Shares {
-		steps := chunks(share.Values, size)
-		if f.cluster.HasLevel5 {
-			steps = append(steps, chunks(share.Level5, size)...)
-		}
-		for _, some := range steps {
+		for _, some := range append(chunks(share.Values, size), chunks(share.Level5, size)...) {
 			s := &restoring.Share{Topic: f.Name, Source: f.source(), Partition: f.index, Share: backup.Share{Group: share.Group, Values: some}}
 			if _, err := f.ask(ctx, restoring.Query{Share: s}); err != nil {
 				return fmt.Errorf("the state of the share group %s: %w", share.Group, err)

@@ -50,21 +50,13 @@ func sharesOf(values map[string][]byte, p *backup.Partition, uncleanEpoch int32)
 	return shares, warnings
 }
 
-// shareOf returns a state up to an offset, for clusters of each feature level.
+// shareOf returns a state up to an offset.
 func shareOf(q *delivery.Queue, generation uint64, end int64) backup.Share {
-	seen := map[message.StateEntry]bool{}
-	newValuesAt := func(level message.Level) (values []backup.Value) {
-		kept := q.Truncated(generation, end)
-		kept.SetLevel(level)
-		for _, e := range kept.Changes(nil) {
-			if !seen[e] {
-				seen[e] = true
-				values = append(values, backup.Value{Name: []byte(e.Name), Value: []byte(e.Value)})
-			}
-		}
-		return values
+	share := backup.Share{Group: q.Group()}
+	for _, e := range q.Truncated(generation, end).Changes(nil) {
+		share.Values = append(share.Values, backup.Value{Name: []byte(e.Name), Value: []byte(e.Value)})
 	}
-	return backup.Share{Group: q.Group(), Values: newValuesAt(message.Level4), Level5: newValuesAt(message.Level5)}
+	return share
 }
 
 func queuesOf(values map[string][]byte) ([]*delivery.Queue, error) {

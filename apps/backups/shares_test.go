@@ -202,6 +202,5 @@ func TestABackupHasAQueueForBothLevels(t *testing.T) {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}
-	restore(shares[0].Values, message.ShareTotals{Rejected: 1})
-	restore(shares[0].Level5, message.ShareTotals{Cancelled: 1})
+	restore(shares[0].Values, message.ShareTotals{Cancelled: 1})
 }

@@ -129,9 +129,6 @@ func (s *cutSync) poll(ctx context.Context) error {
 		if err := s.findWithheld(ctx, reply.Cut); err != nil {
 			return fmt.Errorf("the source does not say what its cut leaves out: %w", err)
 		}
-		if err := s.state.settings.editions.refresh(ctx, s.leader, reply.Cut); err != nil {
-			return err
-		}
 		if s.known != nil {
 			s.waited += min(max(reply.Cut.Time.Sub(s.known.Time), 0), cutStepMax)
 		}

@@ -13,7 +13,9 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/transport/kafka/mirroring"
 )
 
@@ -28,8 +30,7 @@ type groupSettings struct {
 	// refused has why this cluster does not take some of those, by group and name.
 	refused map[string]map[string]error
 	// retries are the groups whose refused settings are tried again.
-	retries  map[string]bool
-	editions sourceEditions
+	retries map[string]bool
 }
 
 func (s *groupSettings) forgetRefusals() {
@@ -123,7 +124,7 @@ func (s *groupSettings) sourceSettings(img *image.Image, cut *mirroring.Cut) map
 		}
 	}
 	for _, g := range cut.GroupSettings {
-		source[g.Group] = s.editions.keep(s.renameAuthors(g.Values), img)
+		source[g.Group] = setting.WithoutEdition(s.renameAuthors(g.Values), protocol.FloorLevel)
 	}
 	return source
 }

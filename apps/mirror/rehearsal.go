@@ -9,6 +9,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/controller/metadata"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // rehearsal runs the controller's own decisions on a private copy of the metadata. So a dry run
@@ -60,7 +62,7 @@ func (r *rehearsal) promoteStreams() map[string]string {
 // setGroup returns a clause for each setting that is refused. Like a mirror, it tries them together
 // first, since one can depend on another.
 func (r *rehearsal) setGroup(group string, values map[string]string) (refusals []string) {
-	values = sourceEditions{}.keep(values, r.img)
+	values = setting.WithoutEdition(values, protocol.FloorLevel)
 	set := func(names ...string) string {
 		one := message.AlterResource{Resource: message.Resource{Kind: message.ResourceGroup, Name: group}}
 		for _, name := range names {

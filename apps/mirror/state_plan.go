@@ -56,7 +56,6 @@ func shareValues(source []mirroring.State, stored values, follows func(group str
 			return nil, fmt.Errorf("the source's state of the share group %s cannot be read: %w", s.Group, cmp.Or(err, errOtherGroup))
 		}
 		q := queues[0].Truncated(queues[0].Generation()+uint64(p.Mirror.Rewind.LeaderEpoch)<<32, queues[0].Frontier())
-		q.SetLevel(message.NewestLevel)
 		q.Lead(p.LeaderEpoch)
 		for _, e := range q.Changes(nil) {
 			all[e.Name] = []byte(e.Value)

@@ -40,6 +40,7 @@ type simFlags struct {
 	racks      bool
 	queues     bool
 	lasting    bool
+	migration  bool
 	swarm      bool
 	plant      string
 	regression string
@@ -76,8 +77,10 @@ func newSim() *cobra.Command {
 	f.BoolVar(&s.queues, "queues", false, "simulate share groups and their workers; without --nodes, each seed draws one node or three")
 	f.BoolVar(&s.lasting, "lasting", false,
 		"simulate full disks, sick disks and cut links that stay; without --nodes, each seed draws 1, 3 or 5 nodes")
+	f.BoolVar(&s.migration, "migration", false,
+		"simulate the upgrade of old data, and kill the leader that migrates it; without --nodes, each seed draws 1 to 5 nodes")
 	f.BoolVar(&s.swarm, "swarm", false,
-		"let each seed draw a mix of features and faults; --racks, --queues, --lasting and --tiers each force one")
+		"let each seed draw a mix of features and faults; --racks, --queues, --lasting, --migration and --tiers each force one")
 	f.BoolVar(&s.trace, "trace", false, "print what happens in the seed")
 	f.BoolVar(&s.messages, "messages", false, "with --trace: every message between actors, too")
 	f.BoolVar(&s.json, "json", false, "print the results of --seed, --seeds or --mutants as JSON")
@@ -110,8 +113,10 @@ func (s *simFlags) run(c *cobra.Command, _ []string) error {
 		return usagef("--nodes %d: a simulation has 1 to %d nodes", s.nodes, sim.NodesMax)
 	case s.racks && !s.work && f.Changed("nodes") && s.nodes < 3:
 		return usagef("--nodes %d: three racks need at least 3 nodes", s.nodes)
+	case s.migration && s.lasting:
+		return usagef("--lasting leaves no time for the full stop of --migration: give one of the two")
 	case s.links && (s.drawsNodes() || s.tiers):
-		return usagef("--links has no whole nodes: give it without --swarm, --racks, --queues, --lasting and --tiers")
+		return usagef("--links has no whole nodes: give it without --swarm, --racks, --queues, --lasting, --migration and --tiers")
 	case s.mutant != "" && !mutant.Exists(s.mutant):
 		return usagef("--mutant %s: there is no planted bug of that name; --mutants names them all", s.mutant)
 	case s.part > s.parts || (s.parts != 0 && s.part < 1):
@@ -145,7 +150,9 @@ func (s *simFlags) run(c *cobra.Command, _ []string) error {
 }
 
 // drawsNodes reports whether seeds draw the number of nodes, unless --nodes is given.
-func (s *simFlags) drawsNodes() bool { return s.swarm || s.racks || s.queues || s.lasting }
+func (s *simFlags) drawsNodes() bool {
+	return s.swarm || s.racks || s.queues || s.lasting || s.migration
+}
 
 func (s *simFlags) share() sim.Share {
 	share := sim.Share{First: s.first, Seeds: s.seeds, Stride: s.stride, Nodes: s.nodes, Links: s.links, Swarm: s.swarm,
@@ -154,7 +161,7 @@ func (s *simFlags) share() sim.Share {
 		return share.OnlyTiers()
 	}
 	for ingredient, isForced := range map[sim.Mix]bool{sim.WithRacks: s.racks, sim.WithQueues: s.queues,
-		sim.WithLastingFault: s.lasting, sim.WithTiers: s.tiers} {
+		sim.WithLastingFault: s.lasting, sim.WithTiers: s.tiers, sim.WithMigration: s.migration} {
 		if isForced {
 			share.Forced |= ingredient
 		}

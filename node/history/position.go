@@ -102,9 +102,6 @@ func (m *lagMeter) readEnds(now time.Time, img *image.Image) {
 // readRemoteStarts asks the leaders for the starts of partitions that have a lag, and no replica in
 // sync on this node.
 func (m *lagMeter) readRemoteStarts(img *image.Image) {
-	if img.Level() < message.Level3 { // older nodes do not know the request
-		return
-	}
 	var asks []request
 	ask := &message.FindEpochStart{Epoch: message.BeforeAllEpochs, LeaderEpoch: message.BeforeAllEpochs}
 	for id, p := range m.partitions {

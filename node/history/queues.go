@@ -135,8 +135,7 @@ func (all *Queues) plan(img *image.Image, groups []message.ListedShareGroup) (as
 					add(nil)
 					continue
 				}
-				ask := &message.DescribeShare{Partition: t.PartitionID(int32(i)), Group: g.Group,
-					Inspect: img.Level() >= message.Level5}
+				ask := &message.DescribeShare{Partition: t.PartitionID(int32(i)), Group: g.Group, Inspect: true}
 				asks = append(asks, request{message.SharesAt(p.Leader), ask, add})
 			}
 		}

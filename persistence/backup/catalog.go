@@ -38,7 +38,7 @@ type Catalog struct {
 // Metadata is what the metadata quorum has of a cluster.
 type Metadata struct {
 	Cluster string `json:"cluster"`
-	// Level is the cluster's feature level. It is 0 below level 6.
+	// Level is the cluster's feature level. It is 0 in backups from below level 6.
 	Level int `json:"level,omitempty"`
 	// NextProducerID is above the id of every producer that the cluster has assigned.
 	NextProducerID int64 `json:"next_producer_id"`
@@ -94,9 +94,9 @@ type Partition struct {
 type Share struct {
 	Group string `json:"group"`
 	// Values are those of `__share_group_state`, in the order in which they are to be stored.
-	// They have the format of feature level 4.
 	Values []Value `json:"values"`
-	// Level5 has the values that differ at that level. They are stored after the others.
+	// Level5 has more values in the backups of releases 0.5.0 to 0.7.0. They are stored after the
+	// others, and replace some of them.
 	Level5 []Value `json:"level5,omitempty"`
 }
 

@@ -12,31 +12,16 @@ import (
 )
 
 // A missing or shortened .txnindex looks valid, and its aborted records would pass for committed.
-// So from level 6 on, an index that covers abort markers ends with their number:
+// So an index that covers abort markers ends with their number:
 //
 //	0 4 number of abort markers
 //	4 4 CRC-32C of 0 to 4
 const abortCountSize = 8
 
-// CountAborts is like Options.CountsAborts, for a log that is open.
-func (l *Log) CountAborts() {
-	if l.dir.countsAborts.Swap(true) {
-		return
-	}
-	for _, seg := range l.layout.segments {
-		if seg.abortCount == 0 {
-			continue
-		}
-		if h, err := l.dir.readHead(seg); err == nil {
-			seg.addAbortCount(h)
-		}
-	}
-}
-
-// addAbortCount completes an index that was written below level 6. After an error the next Open
-// tries again.
+// addAbortCount completes an index that a release before 0.6.0 has written. After an error the next
+// Open tries again.
 func (s *segment) addAbortCount(h head) {
-	if h.count == 0 || h.abortCount >= s.abortCount || !s.index.dir.countsAborts.Load() {
+	if h.count == 0 || h.abortCount >= s.abortCount {
 		return
 	}
 	if f, err := s.index.open(); err == nil {

@@ -14,7 +14,7 @@ func TestLostEntriesOfAbortsAreRestoredBelowTheRecoveryPoint(t *testing.T) {
 	for seed := range uint64(24) {
 		files, chance := vfs.Memory(vfs.MemoryOptions{}), rand.New(rand.NewPCG(seed, 0))
 		// One large segment stays active, and gets its index at the end.
-		o := Options{FS: files, Config: Config{SegmentBytes: []int64{8000, 1 << 20}[seed%2]}, CountsAborts: true}
+		o := Options{FS: files, Config: Config{SegmentBytes: []int64{8000, 1 << 20}[seed%2]}}
 		l, _ := mustOpen(t, o)
 		for range 500 {
 			err := errors.Join(l.Append(inTransaction(t, l.End(), 1, chance.Int64N(3)), epoch0),
@@ -68,17 +68,22 @@ func TestIndexesThatAreEmptiedUnderAnOpenLogAreRebuilt(t *testing.T) {
 	}
 }
 
-func TestIndexesCountAbortsOnceTheLevelHasRisen(t *testing.T) {
+func TestAnIndexWithoutTheCountGetsItAtTheNextOpen(t *testing.T) {
 	files, l, _ := abortedLog(t)
 	seg := l.layout.segments[0]
-	if h, err := checkIndex(&seg.index, seg.base, nil); err != nil || h.abortCount != 0 || seg.abortCount == 0 {
-		t.Fatalf("the index counts %d of %d markers: %v", h.abortCount, seg.abortCount, err)
+	h, err := checkIndex(&seg.index, seg.base, nil)
+	f, opened := seg.index.open()
+	if err := errors.Join(err, opened); err != nil || h.abortCount != 1 {
+		t.Fatalf("the index counts %d markers: %v", h.abortCount, err)
+	}
+	// Release 0.5.0 has written the index without the count.
+	if err := f.Truncate(indexHeader + entrySize*int64(h.count)); err != nil {
+		t.Fatal(err)
 	}
 	reopened, _ := mustOpen(t, Options{FS: files.Kill(), Config: small(400), RecoveryPoint: l.End()})
-	reopened.CountAborts()
 	seg = reopened.layout.segments[0]
 	if h, err := checkIndex(&seg.index, seg.base, nil); err != nil || h.abortCount != 1 {
-		t.Fatalf("at the new level the index counts %d markers: %v", h.abortCount, err)
+		t.Fatalf("the index counts %d markers: %v", h.abortCount, err)
 	}
 }
 

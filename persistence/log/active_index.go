@@ -50,9 +50,7 @@ func (l *Log) SaveActiveIndex() (logsync.WriteBacker, error) {
 	added := appendEntries(nil, l.index.entries[saved.count:])
 	h.count = len(l.index.entries)
 	h.sum = crc32.Update(saved.sum, record.Castagnoli, added)
-	if l.dir.countsAborts.Load() {
-		added = appendAbortCount(added, h.abortCount)
-	}
+	added = appendAbortCount(added, h.abortCount)
 	if _, err := f.WriteAt(added, indexHeader+entrySize*int64(saved.count)); err != nil {
 		return nil, err
 	}

@@ -16,7 +16,6 @@ func mustSaveActiveIndex(t *testing.T, l *Log) {
 	}
 }
 
-// TestAnExtendedIndexEqualsOneThatIsWrittenWhole also shows that every release can read it.
 func TestAnExtendedIndexEqualsOneThatIsWrittenWhole(t *testing.T) {
 	written := 0
 	files := vfs.Memory(vfs.MemoryOptions{Trace: func(op vfs.Op, _ string, _ int64, n int, _ error) {
@@ -24,7 +23,7 @@ func TestAnExtendedIndexEqualsOneThatIsWrittenWhole(t *testing.T) {
 			written += n
 		}
 	}})
-	l, _ := mustOpen(t, Options{FS: files, CountsAborts: true, Config: small(1 << 20)})
+	l, _ := mustOpen(t, Options{FS: files, Config: small(1 << 20)})
 	for round := range 50 {
 		mustAppend(t, l, round%4, 1)
 		if err := l.Append(markerOf(t, l.End(), 1, 7, round < 10), epoch0); err != nil {

@@ -17,7 +17,6 @@ type logDir struct {
 	deletedFiles int // counts the names for replaced files
 	cleaned      cleanedFile
 	purged       purgedFile
-	countsAborts atomic.Bool
 
 	unreadable *Unreadable
 }

@@ -50,8 +50,6 @@ type Options struct {
 	// tail that it cut off is already on its way, and must not run at the same time here. Nothing
 	// has to be written again.
 	Reopened bool
-	// CountsAborts: indexes count their abort markers, which releases below level 6 cannot read.
-	CountsAborts bool
 	// OnlyReplica: no leader truncates this log, so it must reach the recovery point even if it has
 	// gaps.
 	OnlyReplica bool
@@ -267,9 +265,6 @@ func saveSealed(seg *segment, sum *summary) error {
 }
 
 func saveIndex(seg *segment, h head, entries []entry) error {
-	if !seg.index.dir.countsAborts.Load() {
-		h.abortCount = 0
-	}
 	f, err := seg.index.create()
 	if err != nil {
 		return err

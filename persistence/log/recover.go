@@ -40,7 +40,6 @@ func Open(opts Options, now time.Time) (*Log, Recovery, error) {
 		opts.Unreadable = &Unreadable{}
 	}
 	l := &Log{dir: &logDir{fs: opts.FS, name: opts.Dir, unreadable: opts.Unreadable}, config: opts.Config.withDefaults(), layout: &layout{}}
-	l.dir.countsAborts.Store(opts.CountsAborts)
 	l.epochsFile.dir = l.dir
 	l.epochsFile.name = epochsName
 	l.startFile.dir = l.dir

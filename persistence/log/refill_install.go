@@ -12,7 +12,7 @@ import (
 
 // The new segments of a refill are synced as <base>.log.refill. Then the file "refill" is written,
 // which decides the replacement: after an earlier crash recovery deletes the new segments, and
-// after a later one it finishes the replacement. The file needs feature level 7.
+// after a later one it finishes the replacement.
 //
 //	 0 8 the segments from this offset on are replaced
 //	 8 8 base offset of the segment after them

@@ -158,7 +158,7 @@ func TestARefillSurvivesEveryCrash(t *testing.T) {
 func TestARefillKeepsAbortedRecordsHidden(t *testing.T) {
 	for seed := range uint64(30) {
 		chance := rand.New(rand.NewPCG(seed, 2))
-		o := Options{FS: vfs.Memory(vfs.MemoryOptions{}), Dir: dir, CountsAborts: true}
+		o := Options{FS: vfs.Memory(vfs.MemoryOptions{}), Dir: dir}
 		o.Config.SegmentBytes = 500
 		l, _ := mustOpen(t, o)
 		source, _ := mustOpen(t, Options{FS: vfs.Memory(vfs.MemoryOptions{}), Dir: dir})

@@ -7,7 +7,7 @@
 //	topics/TOPICID/PARTITION/BASE-LEADEREPOCH-VERSION-NONCE   records (package remote)
 //	claims/GENERATION/CLUSTER/MARK   which cluster may write and delete
 //	claims/probe-NODE                empty; a node writes it to test the store
-//	claims/start-NODE                the node's last process; releases up to 0.5.0 ignore it
+//	claims/start-NODE                the node's last process
 //	claims/index                     a checksum of the cluster's id, and an index of its metadata
 //	claims/copied                    marks that a copy of the cluster was found
 //	backups/, pins/, holds/, drafts/, clock/   backups, and the objects that they keep

@@ -29,7 +29,6 @@
 // predecessor (Name.After). So only the entry of the newest object has no second copy. If that
 // object is lost, later manifests list it with a placeholder: an entry whose index has the length
 // 1. Reading a placeholder fails until the object is back, whose trailer then leads to its index.
-// Placeholders need feature level 6: earlier releases cannot read their objects.
 //
 // # Format 1
 //

@@ -62,6 +62,7 @@ var (
 	LogStartIsTheLeaders       = invariant("log-start-is-the-leaders", "An in-sync replica's log start is never above what its leader's history has deleted.")
 	CommittedIsSetAside        = invariant("committed-is-set-aside", "A replica truncates no committed record that it has not set aside.")
 	CordonHolds                = invariant("cordon-holds", "A cordoned node gets no new replicas.")
+	FloorHolds                 = invariant("floor-holds", "Below the floor a node serves nobody, and leaves nodes of old releases alone.")
 	LevelsHold                 = invariant("levels-hold", "The metadata gets no record and no feature level that some node lacks.")
 	AckedByEnough              = invariant("acked-by-enough", "A batch that was acknowledged with acks=all is on at least min.insync.replicas replicas.")
 	HighWatermarkWithinInSync  = invariant("high-watermark-within-in-sync", "A leader's high watermark is not beyond the end of any in-sync replica's log.")

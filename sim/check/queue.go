@@ -51,9 +51,9 @@ type Queue struct {
 	ReadsMayFail bool
 	// Calm: the only faults are those of workers, and orderly restarts of nodes.
 	Calm bool
-	// BlamesAll: the groups begin at Level4, where every crash and stop counts as a failure.
-	BlamesAll bool
-	// IsOfEdition04 reports whether all groups are known to have been configured at Level4.
+	// MayBeOfEdition04: the cluster begins at the feature level that implies that edition.
+	MayBeOfEdition04 bool
+	// IsOfEdition04 reports whether all groups are known to have been configured at that level.
 	IsOfEdition04 func() bool
 	// SessionTimeout and HeartbeatInterval are the settings of the members.
 	SessionTimeout, HeartbeatInterval time.Duration

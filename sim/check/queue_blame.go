@@ -12,9 +12,6 @@ const noticeTime = 100 * time.Millisecond
 
 // failuresAtMost returns how many deliveries can have counted against a job by a time.
 func (g *ShareGroup) failuresAtMost(j *Job, by time.Duration) (n int) {
-	if g.queue.BlamesAll {
-		return g.deliveriesAtMost(j, by)
-	}
 	for _, r := range g.unseen {
 		if r.sent < by && r.answered-r.sent >= g.Lock()-g.queue.skew() && !g.endExcuses(r.session, j, r.sent+g.Lock()) {
 			n++

@@ -33,7 +33,7 @@ type Mutant struct {
 }
 
 // World is the kind of world in which a bug is looked for: a number of nodes, Links, Racks,
-// Queues, Lasting or Swarm.
+// Queues, Lasting, Swarm or Migration.
 type World int
 
 // Links is the world of package links, with two ends of a link.
@@ -51,17 +51,23 @@ const Lasting World = -3
 // Swarm is the world of sim.DrawSwarm, with any mix of features and faults.
 const Swarm World = -4
 
+// Migration is the world of sim.DrawSwarm in which a cluster below the floor is upgraded.
+const Migration World = -5
+
 // share returns a share of the world's seeds that has none yet.
 func (w World) share() sim.Share {
-	forced := map[World]sim.Mix{Racks: sim.WithRacks, Queues: sim.WithQueues, Lasting: sim.WithLastingFault}
+	forced := map[World]sim.Mix{Racks: sim.WithRacks, Queues: sim.WithQueues, Lasting: sim.WithLastingFault,
+		Migration: sim.WithMigration}
 	return sim.Share{Stride: 1, Nodes: max(int(w), 0), Links: w == Links, Forced: forced[w], Swarm: w == Swarm}
 }
 
-// String returns "links", "racks", "queues", "lasting", "swarm", "1 node" or "3 nodes".
+// String returns the name of the world's flag, such as "racks", or else "1 node" or "3 nodes".
 func (w World) String() string {
 	switch w {
 	case Swarm:
 		return "swarm"
+	case Migration:
+		return "migration"
 	case Racks:
 		return "racks"
 	case Queues:
@@ -142,6 +148,10 @@ var All = []Mutant{
 	{"leader-epoch-kept", 3, "A new leader uses the old leader epoch."},
 	{"cordon-ignored", 3, "A node that is cordoned gets new replicas."},
 	{"level-skips-fenced", 3, "The feature level rises although a fenced node has an older release."},
+	{"migration-awaits-all", Migration, "The migration waits for a node that is not upgraded, and the others serve."},
+	{"floor-follows-old", Migration, "A node below the floor follows a leader of an old release."},
+	{"floor-feeds-old", Migration, "A node that is too old gets the entries after the migration."},
+	{"floor-registers-at-old", Migration, "A node below the floor registers with a leader of an old release."},
 	{"unclean-always", 3, "Any replica may be elected when no eligible one is alive."},
 	{"term-forgotten", 3, "Raft's term and vote are not persisted."},
 	{"snapshot-ahead", 3, "A snapshot's index is one entry too high."},

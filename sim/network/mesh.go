@@ -24,6 +24,8 @@ type MeshOptions struct {
 	Observe func(stage.Envelope)
 	// Trace, if set, gets a line for every event of a link.
 	Trace func(format string, args ...any)
+	// MayBeOlder gives stage.LinkState.MayBeOlder; nil: all nodes have one release.
+	MayBeOlder func(from, to message.NodeID) bool
 }
 
 func (o MeshOptions) withDefaults() MeshOptions {
@@ -167,11 +169,13 @@ func (p *Transport) Send(l stage.Envelope) {
 // Only a link with a distance finds a peer silent before it is reset. The others stand for a busy
 // machine, where the real link waits for the reset too.
 func (p *Transport) Link(to message.NodeID) stage.LinkState {
+	s := stage.LinkState{MayBeOlder: p.mesh.opts.MayBeOlder != nil && p.mesh.opts.MayBeOlder(p.node, to)}
 	l := p.mesh.links[pair{min(p.node, to), max(p.node, to)}]
 	if l == nil || l.distance == 0 {
-		return stage.LinkState{}
+		return s
 	}
-	s := stage.LinkState{RoundTrip: 2 * l.distance, Patience: p.mesh.opts.SilenceMin/2 + 2*l.distance}
+	s.RoundTrip = 2 * l.distance
+	s.Patience = p.mesh.opts.SilenceMin/2 + 2*l.distance
 	s.Silent = l.directionFrom(to).blocked() && p.mesh.time.Now().Sub(l.blockedAt) > s.Patience
 	return s
 }

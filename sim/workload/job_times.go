@@ -32,13 +32,13 @@ func (c *jobProducer) drawTimes(j *check.Job) (headers []record.Header) {
 	}
 	// A job that waits for ever in some group would keep the queue from draining.
 	keepsUnreadable := func(g *check.ShareGroup) bool {
-		return g.DelayMaxMillis != 0 && (!g.DeadLetters || c.queue.BlamesAll)
+		return g.DelayMaxMillis != 0 && (!g.DeadLetters || c.queue.MayBeOfEdition04)
 	}
 	keepsDistant := func(g *check.ShareGroup) bool {
 		return keepsUnreadable(g) || g.DelayMaxMillis == check.ImpliedDelays
 	}
 	forms, isOld := delayForms, false
-	if c.queue.BlamesAll {
+	if c.queue.MayBeOfEdition04 {
 		forms, isOld = basicDelayForms, c.queue.IsOfEdition04()
 	}
 	switch n := c.chance.IntN(60); {
@@ -63,7 +63,7 @@ func (c *jobProducer) drawTimes(j *check.Job) (headers []record.Header) {
 }
 
 func (c *jobProducer) printTime(millis int64) string {
-	if c.queue.BlamesAll {
+	if c.queue.MayBeOfEdition04 {
 		return fmt.Sprint(millis)
 	}
 	switch c.chance.IntN(4) {

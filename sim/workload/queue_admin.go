@@ -13,9 +13,8 @@ import (
 	"github.com/troupe-broker/troupe/sim/check"
 )
 
-// queueAdmin gives the share groups their settings. In a cluster with an older release that is
-// refused until the upgrade, and it tries to fetch meanwhile. With a pace in its Spec, it then
-// keeps changing a setting in a way that no job notices, so that leaders build their indexes again.
+// queueAdmin gives the share groups their settings. With a pace in its Spec, it then keeps
+// changing a setting in a way that no job notices, so that leaders build their indexes again.
 type queueAdmin struct {
 	connection
 	spec  Spec
@@ -54,7 +53,10 @@ func (a *queueAdmin) configure() {
 	a.anyNode().call(req, queueAdminTimeout, func(r kmsg.Response, err error) {
 		refused := func(one kmsg.IncrementalAlterConfigsResponseResource) bool { return one.ErrorCode != 0 }
 		if err != nil || slices.ContainsFunc(r.(*kmsg.IncrementalAlterConfigsResponse).Resources, refused) {
-			a.probe()
+			a.later(a.pace(100), func() {
+				a.disconnect(errShut)
+				a.configure()
+			})
 			return
 		}
 		a.configured = true
@@ -102,22 +104,6 @@ func (a *queueAdmin) settingsOf(g *check.ShareGroup) kmsg.IncrementalAlterConfig
 		all.Configs = append(all.Configs, configResource(all.ResourceType, g.Name, fmt.Sprint(settings[name]), name).Configs...)
 	}
 	return all
-}
-
-// probe fetches for a group of its own, which no node may serve before the upgrade.
-func (a *queueAdmin) probe() {
-	req := kmsg.NewPtrShareFetchRequest()
-	req.Version = 1
-	req.GroupID = new("probe")
-	req.MemberID = &a.name
-	req.MaxRecords = 1
-	req.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: a.queue.Topic.ID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{}}}}
-	a.anyNode().call(req, queueAdminTimeout, func(kmsg.Response, error) {
-		a.later(a.pace(100), func() {
-			a.disconnect(errShut)
-			a.configure()
-		})
-	})
 }
 
 // reindex changes the longest delay of a group in which no job's delay is near it.

@@ -334,9 +334,8 @@ func sessionResponse(r kmsg.Response) (code message.Code, partitions []kmsg.Shar
 func (s *workerSession) answered(sent *check.ShareRequest, r kmsg.Response) (ok bool) {
 	code, partitions := sessionResponse(r)
 	if code != message.OK {
-		// A node that restarts may have yet to learn of the feature level, and one that was paused
-		// of closed connections.
-		if code != message.UnsupportedVersion && code != message.ShareSessionLimitReached {
+		// A node that was paused may have yet to learn of closed connections.
+		if code != message.ShareSessionLimitReached {
 			s.history.Fail(check.MembersGoOn, "%s: its share session was refused with code %d.", s.member, code)
 		}
 		s.abandon()

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -48,24 +47,14 @@ func (c *cluster) restartWithoutSegment(n int32, index int) {
 	})
 }
 
-func (c *cluster) isReady(n int32) bool {
-	r, err := http.Get("http://" + c.Node(n).HTTP + "/readyz")
-	c.must(err)
-	c.must(r.Body.Close())
-	return r.StatusCode == http.StatusOK
-}
-
-// TestADamagedFollowerIsNoCopy holds the level, so that the damage stays.
+// TestADamagedFollowerIsNoCopy leaves the follower no room for a repair, so that the damage stays.
 func TestADamagedFollowerIsNoCopy(t *testing.T) {
-	c := newNeededCluster(t, "feature.level.hold=6",
-		"replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector")
+	c := newNeededCluster(t, "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector")
 	for range 4 {
 		c.produce()
 	}
+	c.Node(2).Args = append(c.Node(2).Args, "--set", "disk.reserve.bytes=1000000000000000")
 	c.restartWithoutSegment(2, 1)
-	if c.isReady(2) {
-		t.Error("the node is ready with a replica that may still heal")
-	}
 	c.awaitInSync()
 
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -80,7 +69,6 @@ func TestADamagedFollowerIsNoCopy(t *testing.T) {
 	if !strings.Contains(string(out), `"only-damaged-replicas"`) {
 		t.Errorf("what-if counts the damaged replica:\n%s", out)
 	}
-	wait.Until(t, 2*patience, "readiness despite the damage", func() bool { return c.isReady(2) })
 }
 
 // TestANeededReplicaOfACompactedTopicHeals loses its first segment after compaction has removed

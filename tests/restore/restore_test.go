@@ -195,30 +195,6 @@ func TestOlderCopyOfTheLastLeaderCatchesUp(t *testing.T) {
 	}
 }
 
-// TestOlderCopyWithoutStampsCatchesUp holds the cluster below the level of stamps. The leader of
-// the quorum still knows what the node has acknowledged.
-func TestOlderCopyWithoutStampsCatchesUp(t *testing.T) {
-	long.Skip(t)
-	c := newCluster(t, "feature.level.hold=2")
-	c.produce()
-	leader, _, err := c.Quorum(t.Context(), c.NewClient(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	follower := leader%3 + 1
-	c.stop(follower)
-	backup := c.backUp(follower)
-	c.StartAll()
-	c.produce()
-	c.Node(follower).Kill()
-	c.Node(follower).Data = backup
-	c.StartAll()
-	c.wantRecords(200)
-	if log := c.Node(follower).Log(); strings.Contains(log, "panic") {
-		t.Errorf("the node has panicked:\n%s", log)
-	}
-}
-
 func TestOlderCopiesOfAMajorityWaitForARecovery(t *testing.T) {
 	long.Skip(t)
 	c := newCluster(t)

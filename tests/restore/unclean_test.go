@@ -174,24 +174,6 @@ func testLostTail(t *testing.T, lose func(*cluster)) {
 	wantOffset("fast", 25)
 }
 
-// TestSavedHighWatermarksSetRecordsAside holds the cluster at a level that records no elections.
-func TestSavedHighWatermarksSetRecordsAside(t *testing.T) {
-	long.Skip(t)
-	c := newPair(t, "feature.level.hold=2")
-	client := c.NewClient(t)
-	c.write(client, "kept", 10)
-	c.leavePair()
-	c.write(client, "lost", 10)
-	wait.Until(c.t, patience, "the high watermark 20 saved", func() bool {
-		saved, _ := os.ReadFile(filepath.Join(c.Node(2).Data, "metadata", "watermarks"))
-		// An entry has the partition, 0, before the offset.
-		return strings.Contains(string(saved), strings.Repeat("\x00", 11)+"\x14")
-	})
-	c.electStale()
-	c.Node(2).Start()
-	c.wantAside(2, 10, 20)
-}
-
 // TestAReplicaThatMovedAfterAnUncleanElectionIsSetAside moves the partition off node 2, which has
 // missed the election. Node 1 has won it, and sets nothing aside when it is left too.
 func TestAReplicaThatMovedAfterAnUncleanElectionIsSetAside(t *testing.T) {

@@ -23,6 +23,7 @@ var product = regexp.MustCompile(`^(actors|node|persistence|transport)\b`)
 var composedNames = regexp.MustCompile(`^(offsets\.topic|transaction\.state\.log)\.(num\.partitions|replication\.factor|segment\.bytes|min\.isr)$` +
 	`|^(group\.consumer\.(min|max)|consumer)\.(session\.timeout|heartbeat\.interval)\.ms$|^` + regexp.QuoteMeta(setting.CordonedDirs) + `$` +
 	`|^deletion\.protection$|^origin\.topics$|^feature\.level\.hold$` +
+	`|^share\.(delay|header|priority\.out|retention\.letters)\.` +
 	`|^errors\.deadletterqueue\.|^node\.probation\.|^deleted\.(topic|user)\.|^mirror\.(secret|aws)\.` +
 	`|^sasl\.oauthbearer\.groups\.|^changed\.password\.|^mirror\.login\.encryption\.` +
 	`|^(min\.insync|preferred)\.racks$|^rack\.repair\.enable$|^(auto\.)?balance\.|^backup\.last$|^` + regexp.QuoteMeta(setting.RemoteURL) + `$`)

@@ -128,20 +128,6 @@ func TestGroupsQueuesAndBackupsWorkUnderANewName(t *testing.T) {
 	}
 }
 
-func TestAtLevel6ARunningProducerIsRefused(t *testing.T) {
-	c := start(t, 1, "feature.level.hold=6")
-	c.run("topic create orders -p 1")
-	running := c.NewClient(t)
-	c.must(running.ProduceSync(c.ctx(), &kgo.Record{Topic: "orders", Value: []byte("a")}).FirstErr())
-	c.run("topic delete orders")
-	c.run("topic create orders -p 1")
-	c.run("topic undelete orders --as old", "keeps its ID")
-	// The record fails or reaches the new topic, as the client prefers.
-	running.ProduceSync(c.ctx(), &kgo.Record{Topic: "orders", Value: []byte("astray")})
-	c.write("old", "b")
-	c.wantValues("old", "a", "b")
-}
-
 func TestBucketsKeepTheirKeysUnderANewName(t *testing.T) {
 	c := start(t, 1)
 	conn, err := nats.Connect(c.Nodes[0].NATS)

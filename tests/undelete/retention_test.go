@@ -12,8 +12,8 @@ import (
 )
 
 // startWithOldRecords has quick retention checks, and a record of five hours ago in orders.
-func startWithOldRecords(t *testing.T, settings ...string) cluster {
-	c := start(t, 1, append(settings, "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0")...)
+func startWithOldRecords(t *testing.T) cluster {
+	c := start(t, 1, "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0")
 	c.run("topic create orders -p 1")
 	c.writeOld("orders")
 	return c
@@ -96,15 +96,4 @@ func TestOnlyABucketReturnsWithoutAPause(t *testing.T) {
 	c.run("topic delete KV_orders KV_locks")
 	c.run("topic undelete KV_orders -c retention.ms=3600000", "1 of 1 record, but none for its age")
 	c.run("topic undelete KV_locks -c retention.ms=3600000", "1 of 1 record; ")
-}
-
-func TestAtLevel6OldRecordsDoNotReturnUnasked(t *testing.T) {
-	c, store := startWithOldRecords(t, "feature.level.hold=6"), t.TempDir()
-	c.run("backup create " + store)
-	c.refused("restore "+store+" --topic orders=old -c retention.ms=3600000", "--allow-expiry")
-	c.run("topic delete orders")
-	c.refused("topic undelete orders -c retention.ms=3600000 --dry-run", "it stays deleted")
-	c.refused("topic undelete orders -c retention.ms=3600000", "it stays deleted")
-	c.run("topic undelete orders -c retention.ms=3600000 --yes")
-	c.awaitEmpty("orders")
 }

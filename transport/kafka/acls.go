@@ -78,10 +78,6 @@ func onCreateACLs(c stage.Context, r *Request, q *kmsg.CreateACLsRequest) {
 		respond(c, nil, refused)
 		return
 	}
-	if refused := r.conn.checkGroupDenials(r.Image, ask.ACLs); refused.Code != message.OK {
-		respond(c, nil, refused)
-		return
-	}
 	askController(c, r, ask, adminTimeout, respond)
 }
 

@@ -43,7 +43,7 @@ func isGuardedStream(img *image.Image, t *image.Topic) bool {
 	own := img.Config(message.ResourceTopic, t.Name)
 	isStream := own["nats.stream"] != "" || own["nats.subjects"] != ""
 	return len(t.Partitions) == 1 && t.Partitions[0].Leader != message.NoNode && isStream &&
-		own[setting.PartitionsFixed] == "" && img.Level() >= message.SettingLevel(setting.PartitionsFixed)
+		own[setting.PartitionsFixed] == ""
 }
 
 // checkStreamRename refuses only what the controller would accept, since the controller's reasons

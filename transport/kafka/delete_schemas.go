@@ -36,7 +36,7 @@ func (r *Request) checkSchemasDeletion(c stage.Context, refs []message.TopicRef,
 			Message: "This server does not host this topic-partition."})
 	case t.Restoring, t.IsMirrored() && t.Mirror.Stopped != "":
 		then(c, message.Problem{})
-	case len(t.Partitions) != 1, t.Partitions[0].Leader == message.NoNode, r.Image.Level() < message.Level3:
+	case len(t.Partitions) != 1, t.Partitions[0].Leader == message.NoNode:
 		then(c, refusal)
 	default:
 		// The next leader epoch would start at the log end.

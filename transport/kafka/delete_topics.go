@@ -49,8 +49,8 @@ func forwardDeletion(c stage.Context, r *Request, q *kmsg.DeleteTopicsRequest, r
 		purge = message.PurgeOnRequest
 	}
 	client := r.conn.currentAccess(r.Image).client
-	ask := r.Image.NewDeletion(fmt.Sprintf("%.200s at %s (%.100s)", client.Principal, client.Address, r.ClientID()),
-		purge, refs...)
+	ask := &message.DeleteTopics{Topics: refs, Purge: purge,
+		By: fmt.Sprintf("%.200s at %s (%.100s)", client.Principal, client.Address, r.ClientID())}
 	askController(c, r, ask, requestTimeout(q.TimeoutMillis), func(c stage.Context, deleted *message.TopicsDeleted, p message.Problem) {
 		resp := kmsg.NewPtrDeleteTopicsResponse()
 		for i, ref := range refs {

@@ -85,14 +85,15 @@ func withCurrentImage(c stage.Context, q ownRequest, then func(stage.Context)) {
 }
 
 func onDeletedRetention(q ownRequest, c stage.Context, _ *protocol.DeletedQuery) {
-	reply := protocol.DeletedReply{RetentionMillis: q.Image.DeletedRetention(q.Layers()).Milliseconds()}
+	reply := protocol.DeletedReply{RetentionMillis: q.Layers().Millis(setting.DeletedTopicRetention).Milliseconds()}
 	q.envelope.respondLarge(c, q.Request, reply)
 }
 
 func onListDeleted(q ownRequest, c stage.Context, query *protocol.DeletedQuery) {
 	withCurrentImage(c, q, func(c stage.Context) {
 		var reply protocol.DeletedReply
-		retention, showsClients := q.Image.DeletedRetention(q.Layers()), q.mayCluster(kmsg.ACLOperationDescribe)
+		retention := q.Layers().Millis(setting.DeletedTopicRetention)
+		showsClients := q.mayCluster(kmsg.ACLOperationDescribe)
 		for t := range q.Image.DeletedTopics() {
 			if !isSelected(q.Request, query.List, t) {
 				continue

@@ -236,7 +236,7 @@ func (f *fetch) updateMetadata(c stage.Context, p *session.Partition) {
 	}
 	p.Metadata = session.Metadata{Image: f.image}
 	id := p.ID
-	if f.hold != nil { // the backups of 0.6.0 fetch by the stored ID, which they have from their cut
+	if f.hold != nil { // backups may fetch by the stored ID, which they have from their cut
 		id = f.image.PublicID(id)
 	}
 	t, code := f.r.findTopicIn(c, f.image, kmsg.ACLOperationRead, p.Name, id, f.session.ByID)

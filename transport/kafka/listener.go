@@ -7,6 +7,7 @@ import (
 	"math"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
@@ -83,6 +84,9 @@ type Listener struct {
 	lastNumber uint64
 	closed     bool
 	running    sync.WaitGroup
+
+	// turnsAway is set by TurnAway.
+	turnsAway atomic.Bool
 }
 
 // Listen starts to accept clients at address ("host:port"; port 0 is any free one).
@@ -122,6 +126,19 @@ func (l *Listener) Close() error {
 	return err
 }
 
+// TurnAway closes all connections, and each new one at once, until it is called with false.
+func (l *Listener) TurnAway(isOn bool) {
+	l.turnsAway.Store(isOn)
+	if !isOn {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for s := range l.sockets {
+		s.closeNow()
+	}
+}
+
 func (l *Listener) accept() {
 	for {
 		conn, err := l.inner.Accept()
@@ -131,6 +148,10 @@ func (l *Listener) accept() {
 		if err != nil { // mostly a lack of descriptors
 			l.opts.Log.Warn("connection not accepted", "listener", l.opts.Listener, "err", err)
 			time.Sleep(50 * time.Millisecond)
+			continue
+		}
+		if l.turnsAway.Load() {
+			_ = conn.Close() // nothing was written
 			continue
 		}
 		l.waitForCapacity()

@@ -54,9 +54,8 @@ func wholeCut() *mirroring.Cut {
 func withMirrors(t *testing.T, rights ...kmsg.ACLOperation) (*harness, *fakeMirrors) {
 	group := rule(kmsg.ACLOperationDescribe, "described")
 	group.ResourceType = kmsg.ACLResourceTypeGroup
-	records := []message.MetadataRecord{group, rule(kmsg.ACLOperationDescribe, "described"), rule(kmsg.ACLOperationRead, "read"),
-		&message.FeatureRecord{Name: message.LevelFeature, Level: int16(message.Level4)},
-		&message.BrokerRecord{Node: me, Epoch: 2, Endpoints: []message.Endpoint{message.Release{Level: message.Level4}.Endpoint()}}}
+	records := []message.MetadataRecord{group, rule(kmsg.ACLOperationDescribe, "described"),
+		rule(kmsg.ACLOperationRead, "read")}
 	for _, op := range rights {
 		r := rule(op, message.ClusterResource)
 		r.ResourceType = kmsg.ACLResourceTypeCluster
@@ -143,10 +142,6 @@ func TestWhichMirrorQueriesAreRefused(t *testing.T) {
 	h.views[message.BrokerAt(me)] = h.image().WithLeader(2)
 	if status, cut := h.mirrorCode(statusQuery), h.mirrorStep(cutQuery); status != message.NotController || cut.Problem.Code != status || cut.Leader != 2 {
 		t.Errorf("another node than the leader replies %d and %+v", status, cut)
-	}
-	h.views[message.BrokerAt(me)] = with(h.image(), node(2, "b"))
-	if code := h.mirrorCode(mirroring.Query{Set: &message.SetMirror{}}); code != message.PolicyViolation {
-		t.Errorf("beside an older node the code is %d", code)
 	}
 }
 

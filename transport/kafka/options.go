@@ -37,9 +37,6 @@ type Options struct {
 	Metrics Metrics
 	// ClientMetrics accepts the metrics that clients push. nil: their APIs are not served.
 	ClientMetrics *ClientMetrics
-	// HasUnchosenUnsignedTokens is set if other machines can log in with unsigned tokens, and no
-	// setting allows that. A new cluster's node ends its start then, and takes none until it has.
-	HasUnchosenUnsignedTokens bool
 	// Traffic counts the records of each topic. nil: they are not counted.
 	Traffic *Traffic
 	// Vitals reports the node's state and history. nil: queries for them are ignored.

@@ -62,9 +62,6 @@ type needs struct {
 	// withoutLease serves a client whose rights are in doubt, or whose login is revoked. It is for
 	// operations that change nothing and show only what this node has.
 	withoutLease bool
-	// level must be in force. feature is the subject of the message if it is not.
-	level   message.Level
-	feature string
 	// mirrors requires Options.Mirrors.
 	mirrors bool
 }
@@ -135,9 +132,6 @@ func (n needs) check(c stage.Context, r *Request) message.Problem {
 			r.checkCluster(c, n.right) // for the audit log
 		}
 		return refusal(message.ClusterAuthorizationFailed)
-	}
-	if p := r.Image.Require(n.level, n.feature); p.Code != message.OK {
-		return p
 	}
 	if n.mirrors && r.conn.opts.Mirrors == nil {
 		return noMirrors

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/sdk/vitals"
@@ -23,66 +24,65 @@ type ownCase struct {
 	name, query string
 	// needs has words of ownRights, "lease" and "leader".
 	needs string
-	level message.Level
 }
 
 var ownCases = []ownCase{
-	{10100, "Report", `{"report":true}`, "describe", 1},
-	{10100, "Node", `{"node":true}`, "describe", 1},
-	{10100, "Users", `{"users":true}`, "describe", 1},
-	{10100, "Sizes", `{"sizes":true}`, "describe", 1},
-	{10100, "Tiers", `{"tiers":true}`, "describe", 1},
-	{10100, "Topic", `{"topic":"t"}`, "topic", 1},
-	{10100, "ClientsOf", `{"clients_of":"t"}`, "describe topic", 1},
-	{10100, "Group", `{"group":"g"}`, "group", 1},
-	{10100, "Trends", `{"trends":true}`, "", 1},
-	{10100, "WaitsOf", `{"waits_of":["g"]}`, "", 1},
-	{10100, "Partitions", `{"partitions":true}`, "", 1},
-	{10100, "", `{"later":1}`, "", 1},
+	{10100, "Report", `{"report":true}`, "describe"},
+	{10100, "Node", `{"node":true}`, "describe"},
+	{10100, "Users", `{"users":true}`, "describe"},
+	{10100, "Sizes", `{"sizes":true}`, "describe"},
+	{10100, "Tiers", `{"tiers":true}`, "describe"},
+	{10100, "Topic", `{"topic":"t"}`, "topic"},
+	{10100, "ClientsOf", `{"clients_of":"t"}`, "describe topic"},
+	{10100, "Group", `{"group":"g"}`, "group"},
+	{10100, "Trends", `{"trends":true}`, ""},
+	{10100, "WaitsOf", `{"waits_of":["g"]}`, ""},
+	{10100, "Partitions", `{"partitions":true}`, ""},
+	{10100, "", `{"later":1}`, ""},
 
-	{10600, "Undelete", `{"undelete":{"id":"x","name":"t"}}`, "alter lease", 6},
-	{10600, "List", `{"list":{}}`, "lease", 1},
-	{10600, "Measure", `{"measure":{}}`, "lease", 1},
-	{10600, "Retention", `{"retention":true}`, "", 1},
-	{10600, "", `{"later":1}`, "", 1},
+	{10600, "Undelete", `{"undelete":{"id":"x","name":"t"}}`, "alter lease"},
+	{10600, "List", `{"list":{}}`, "lease"},
+	{10600, "Measure", `{"measure":{}}`, "lease"},
+	{10600, "Retention", `{"retention":true}`, ""},
+	{10600, "", `{"later":1}`, ""},
 
-	{10200, "Metadata", `{"metadata":true}`, "alter lease", 3},
-	{10200, "Bounds", `{"bounds":1,"cut":7}`, "alter lease", 3},
-	{10200, "Hold", `{"hold":{"token":7,"partitions":{"t":[0]}}}`, "alter lease", 3},
-	{10200, "Pause", `{"pause":{"token":7}}`, "alter lease", 3},
-	{10200, "Resume", `{"resume":7}`, "alter lease", 3},
-	{10200, "", `{"later":1}`, "alter lease", 3},
+	{10200, "Metadata", `{"metadata":true}`, "alter lease"},
+	{10200, "Bounds", `{"bounds":1,"cut":7}`, "alter lease"},
+	{10200, "Hold", `{"hold":{"token":7,"partitions":{"t":[0]}}}`, "alter lease"},
+	{10200, "Pause", `{"pause":{"token":7}}`, "alter lease"},
+	{10200, "Resume", `{"resume":7}`, "alter lease"},
+	{10200, "", `{"later":1}`, "alter lease"},
 
-	{10300, "Status", `{"status":{}}`, "alter lease", 3},
-	{10300, "Rights", `{"rights":{}}`, "alter lease", 3},
-	{10300, "TakeOver", `{"take_over":true}`, "alter lease", 3},
-	{10300, "Begin", `{"begin":{}}`, "alter lease", 3},
-	{10300, "Append", `{"append":{}}`, "alter lease", 3},
-	{10300, "State", `{"state":{}}`, "alter lease", 3},
-	{10300, "Share", `{"share":{}}`, "alter lease", 4},
-	{10300, "Users", `{"users":[]}`, "alter lease", 3},
-	{10300, "Finish", `{"finish":{}}`, "alter lease", 3},
-	{10300, "", `{"later":1}`, "alter lease", 3},
+	{10300, "Status", `{"status":{}}`, "alter lease"},
+	{10300, "Rights", `{"rights":{}}`, "alter lease"},
+	{10300, "TakeOver", `{"take_over":true}`, "alter lease"},
+	{10300, "Begin", `{"begin":{}}`, "alter lease"},
+	{10300, "Append", `{"append":{}}`, "alter lease"},
+	{10300, "State", `{"state":{}}`, "alter lease"},
+	{10300, "Share", `{"share":{}}`, "alter lease"},
+	{10300, "Users", `{"users":[]}`, "alter lease"},
+	{10300, "Finish", `{"finish":{}}`, "alter lease"},
+	{10300, "", `{"later":1}`, "alter lease"},
 
-	{10400, "Job", `{"job":{"op":"promote","mirror":"m","topics":["t"]}}`, "alter lease leader", 4},
-	{10400, "Status", `{"status":{}}`, "describe lease leader", 4},
-	{10400, "", `{"later":1}`, "", 1},
+	{10400, "Job", `{"job":{"op":"promote","mirror":"m","topics":["t"]}}`, "alter lease leader"},
+	{10400, "Status", `{"status":{}}`, "describe lease leader"},
+	{10400, "", `{"later":1}`, ""},
 
-	{10401, "Cut", `{"cut":{}}`, "describe lease leader", 4},
-	{10401, "Takeover", `{"takeover":{}}`, "describe lease", 4},
-	{10401, "Set", `{"set":{}}`, "describe alter lease", 4},
-	{10401, "Topics", `{"topics":{}}`, "describe alter lease", 4},
-	{10401, "CommitCut", `{"commit_cut":{}}`, "describe alter lease", 4},
-	{10401, "Progress", `{"progress":{}}`, "describe alter lease", 4},
-	{10401, "States", `{"states":[{}]}`, "describe alter lease", 4},
-	{10401, "Appends", `{"appends":[{}]}`, "describe alter lease", 4},
-	{10401, "Rights", `{"rights":"other"}`, "describe lease", 4},
-	{10401, "Accounts", `{"accounts":{}}`, "describe alter lease", 5},
-	{10401, "Credentials", `{"credentials":[]}`, "describe alter lease", 5},
-	{10401, "", `{"later":1}`, "describe alter lease", 4},
+	{10401, "Cut", `{"cut":{}}`, "describe lease leader"},
+	{10401, "Takeover", `{"takeover":{}}`, "describe lease"},
+	{10401, "Set", `{"set":{}}`, "describe alter lease"},
+	{10401, "Topics", `{"topics":{}}`, "describe alter lease"},
+	{10401, "CommitCut", `{"commit_cut":{}}`, "describe alter lease"},
+	{10401, "Progress", `{"progress":{}}`, "describe alter lease"},
+	{10401, "States", `{"states":[{}]}`, "describe alter lease"},
+	{10401, "Appends", `{"appends":[{}]}`, "describe alter lease"},
+	{10401, "Rights", `{"rights":"other"}`, "describe lease"},
+	{10401, "Accounts", `{"accounts":{}}`, "describe alter lease"},
+	{10401, "Credentials", `{"credentials":[]}`, "describe alter lease"},
+	{10401, "", `{"later":1}`, "describe alter lease"},
 
-	{10500, "Action", `{"group":"g","action":"retry"}`, "lease", 5},
-	{10500, "", `{"later":1}`, "", 1},
+	{10500, "Action", `{"group":"g","action":"retry"}`, "lease"},
+	{10500, "", `{"later":1}`, ""},
 }
 
 var ownRights = map[string]struct {
@@ -98,10 +98,8 @@ var ownRights = map[string]struct {
 
 // lacking returns a connection that meets all needs but some: those of an ownCase, and "login".
 // Other actors never answer it in time.
-func lacking(t *testing.T, level message.Level, lacks string) *harness {
-	records := []message.MetadataRecord{&message.FeatureRecord{Name: message.LevelFeature, Level: int16(level)},
-		&message.BrokerRecord{Node: me, Epoch: 2,
-			Endpoints: []message.Endpoint{message.Release{Level: level}.Endpoint()}}}
+func lacking(t *testing.T, lacks string) *harness {
+	var records []message.MetadataRecord
 	for word, right := range ownRights {
 		r := rule(right.op, right.name)
 		r.ResourceType = right.kind
@@ -120,6 +118,7 @@ func lacking(t *testing.T, level message.Level, lacks string) *harness {
 		o.Vitals = &Vitals{Answer: func(vitals.Query, Visible) vitals.Reply { return vitals.Reply{Clock: noon} }}
 		if isRevoked {
 			o.SASL = &auth.Settings{Mechanisms: []auth.Mechanism{auth.SCRAM(message.SCRAMSHA256, "ann", "first")}}
+			o.Static = o.Static.With(setting.ChangedPasswordDisconnect, "false")
 		}
 	})
 	if isRevoked {
@@ -173,7 +172,7 @@ func TestEachPartOfAVitalsQueryNeedsItsRight(t *testing.T) {
 		"topic group":    {message.TopicAuthorizationFailed, 2},
 		"group":          {message.GroupAuthorizationFailed, 1},
 	} {
-		h := lacking(t, message.NewestLevel, lacks)
+		h := lacking(t, lacks)
 		got := h.ownCode(10100, `{"trends":true,"report":true,"topic":"t","group":"g"}`)
 		if got != want.code || strings.Count(h.logged.String(), "access denied") != want.denials {
 			t.Errorf("without %s the code is %d, want %+v; the log is\n%s", lacks, got, want, &h.logged)
@@ -183,7 +182,7 @@ func TestEachPartOfAVitalsQueryNeedsItsRight(t *testing.T) {
 
 func TestLargeQueriesAreDecodedOnlyWithARight(t *testing.T) {
 	for _, tag := range []uint32{10200, 10300, 10401} {
-		got := lacking(t, message.NewestLevel, "describe alter").ownCode(tag, "{")
+		got := lacking(t, "describe alter").ownCode(tag, "{")
 		if got != message.ClusterAuthorizationFailed {
 			t.Errorf("the tag %d gets the code %d", tag, got)
 		}
@@ -199,7 +198,7 @@ func (failingStore) IsPermanent(error) bool            { return false }
 
 func TestAFailedTakeOverIsLoggedAsUnconfirmed(t *testing.T) {
 	for _, err := range []error{nil, errors.New("no answer")} {
-		h := lacking(t, message.NewestLevel, "")
+		h := lacking(t, "")
 		h.actor.(*connection).opts.BackupTiers = failingStore{err}
 		h.ownCode(10300, `{"take_over":true}`)
 		expectLogged(t, h, "take over the object store")

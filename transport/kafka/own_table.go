@@ -5,7 +5,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 	"github.com/troupe-broker/troupe/transport/kafka/cut"
@@ -16,17 +15,12 @@ import (
 // The needs of the rows below. Backups and restores ask for the right that lets a client change
 // passwords and access rules, and so have any other.
 var (
-	toBackUp        = needs{right: kmsg.ACLOperationAlter, level: message.Level3, feature: "A backup"}
-	toRestore       = needs{right: kmsg.ACLOperationAlter, level: message.Level3, feature: "A restore"}
-	toRestoreShares = needs{right: kmsg.ACLOperationAlter, level: message.Level4, feature: "A share group"}
-	toSeeMirrors    = needs{right: kmsg.ACLOperationDescribe, level: message.Level4, feature: "A mirror", mirrors: true}
-	toAlterMirrors  = needs{right: kmsg.ACLOperationAlter, level: message.Level4, feature: "A mirror", mirrors: true}
-	toCopyUsers     = needs{right: kmsg.ACLOperationAlter, level: message.Level5, feature: "Copying users"}
-	toSeeNode       = needs{right: kmsg.ACLOperationDescribe, level: message.Level1, quiet: true, withoutLease: true}
-	toChangeQueue   = needs{right: noRight, level: message.Level5, feature: "A change of waiting jobs"}
-	toSeeDeleted    = needs{right: noRight, level: message.Level1}
-	toUndelete      = needs{right: kmsg.ACLOperationAlter, level: message.Level6, feature: "An undelete"}
-	noNeeds         = needs{right: noRight, level: message.Level1, withoutLease: true}
+	toAlterCluster = needs{right: kmsg.ACLOperationAlter}
+	toSeeMirrors   = needs{right: kmsg.ACLOperationDescribe, mirrors: true}
+	toAlterMirrors = needs{right: kmsg.ACLOperationAlter, mirrors: true}
+	toSeeNode      = needs{right: kmsg.ACLOperationDescribe, quiet: true, withoutLease: true}
+	leaseOnly      = needs{right: noRight}
+	noNeeds        = needs{right: noRight, withoutLease: true}
 )
 
 // ownTags is the table of Troupe's own requests. Its order is part of the protocol: of several tags
@@ -34,30 +28,30 @@ var (
 var ownTags = []ownTag{
 	{
 		tag: protocol.RestoreTag, query: reflect.TypeFor[restoring.Query](), bytesMax: restoring.QueryBytesMax,
-		toDecode: toRestore, refuse: refuseRestore,
+		toDecode: toAlterCluster, refuse: refuseRestore,
 		operations: []ownOperation{
-			{name: "Status", needs: toRestore, handle: typed(restoreQuery.status)},
-			{name: "Rights", needs: toRestore, handle: typed(restoreQuery.checkRights)},
-			{name: "TakeOver", needs: toRestore, audit: takeOverText, handle: typed(restoreQuery.takeOver)},
-			{name: "Begin", needs: toRestore, handle: typed(restoreQuery.begin)},
-			{name: "Append", needs: toRestore, handle: typed(restoreQuery.append)},
-			{name: "State", needs: toRestore, handle: typed(restoreQuery.saveState)},
-			{name: "Share", needs: toRestoreShares, handle: typed(restoreQuery.saveShare)},
-			{name: "Users", needs: toRestore, handle: typed(restoreQuery.addUsers)},
-			{name: "Finish", needs: toRestore, handle: typed(restoreQuery.finish)},
-			{name: anyQuery, needs: toRestore, handle: refuseUnknown},
+			{name: "Status", needs: toAlterCluster, handle: typed(restoreQuery.status)},
+			{name: "Rights", needs: toAlterCluster, handle: typed(restoreQuery.checkRights)},
+			{name: "TakeOver", needs: toAlterCluster, audit: takeOverText, handle: typed(restoreQuery.takeOver)},
+			{name: "Begin", needs: toAlterCluster, handle: typed(restoreQuery.begin)},
+			{name: "Append", needs: toAlterCluster, handle: typed(restoreQuery.append)},
+			{name: "State", needs: toAlterCluster, handle: typed(restoreQuery.saveState)},
+			{name: "Share", needs: toAlterCluster, handle: typed(restoreQuery.saveShare)},
+			{name: "Users", needs: toAlterCluster, handle: typed(restoreQuery.addUsers)},
+			{name: "Finish", needs: toAlterCluster, handle: typed(restoreQuery.finish)},
+			{name: anyQuery, needs: toAlterCluster, handle: refuseUnknown},
 		},
 	},
 	{
 		tag: protocol.BackupTag, query: reflect.TypeFor[cut.Query](), bytesMax: cut.QueryBytesMax,
-		toDecode: toBackUp, refuse: refuseBackup, undecodable: "The query is too long, or no JSON.",
+		toDecode: toAlterCluster, refuse: refuseBackup, undecodable: "The query is too long, or no JSON.",
 		operations: []ownOperation{
-			{name: "Metadata", needs: toBackUp, handle: typed(backupQuery.metadata)},
-			{name: "Bounds", needs: toBackUp, handle: typed(backupQuery.bounds)},
-			{name: "Hold", needs: toBackUp, handle: typed(backupQuery.hold)},
-			{name: "Pause", needs: toBackUp, handle: typed(backupQuery.pause)},
-			{name: "Resume", needs: toBackUp, handle: typed(backupQuery.resume)},
-			{name: anyQuery, needs: toBackUp, handle: refuseUnknown},
+			{name: "Metadata", needs: toAlterCluster, handle: typed(backupQuery.metadata)},
+			{name: "Bounds", needs: toAlterCluster, handle: typed(backupQuery.bounds)},
+			{name: "Hold", needs: toAlterCluster, handle: typed(backupQuery.hold)},
+			{name: "Pause", needs: toAlterCluster, handle: typed(backupQuery.pause)},
+			{name: "Resume", needs: toAlterCluster, handle: typed(backupQuery.resume)},
+			{name: anyQuery, needs: toAlterCluster, handle: refuseUnknown},
 		},
 	},
 	{
@@ -82,8 +76,8 @@ var ownTags = []ownTag{
 			{name: "States", needs: toAlterMirrors, handle: typed(mirrorStep.takeStateSteps)},
 			{name: "Appends", needs: toAlterMirrors, handle: typed(mirrorStep.appendAll)},
 			{name: "Rights", needs: toSeeMirrors, handle: typed(onMirrorRights)},
-			{name: "Accounts", needs: toCopyUsers, handle: typed(onMirrorAccounts)},
-			{name: "Credentials", needs: toCopyUsers, handle: typed(onMirrorCredentials)},
+			{name: "Accounts", needs: toAlterCluster, handle: typed(onMirrorAccounts)},
+			{name: "Credentials", needs: toAlterCluster, handle: typed(onMirrorCredentials)},
 			{name: anyQuery, needs: toAlterMirrors, handle: refuseUnknown},
 		},
 	},
@@ -111,7 +105,7 @@ var ownTags = []ownTag{
 		toDecode: noNeeds, refuse: refuseQueueChange,
 		operations: []ownOperation{
 			// The handler checks the rights on the group and its topics.
-			{name: "Action", needs: toChangeQueue, handle: typed(onQueueChange)},
+			{name: "Action", needs: leaseOnly, handle: typed(onQueueChange)},
 			{name: anyQuery, needs: noNeeds, handle: refuseUnknown},
 		},
 	},
@@ -119,10 +113,10 @@ var ownTags = []ownTag{
 		tag: protocol.DeletedTopicsTag, query: reflect.TypeFor[protocol.DeletedQuery](), bytesMax: deletedQueryBytesMax,
 		toDecode: noNeeds, refuse: refuseDeletedQuery,
 		operations: []ownOperation{
-			{name: "Undelete", needs: toUndelete, handle: typed(onUndelete)},
+			{name: "Undelete", needs: toAlterCluster, handle: typed(onUndelete)},
 			// These replies have only the topics that the client may describe.
-			{name: "List", needs: toSeeDeleted, handle: typed(onListDeleted)},
-			{name: "Measure", needs: toSeeDeleted, handle: typed(onMeasureDeleted)},
+			{name: "List", needs: leaseOnly, handle: typed(onListDeleted)},
+			{name: "Measure", needs: leaseOnly, handle: typed(onMeasureDeleted)},
 			{name: "Retention", needs: noNeeds, handle: typed(onDeletedRetention)},
 			{name: anyQuery, needs: noNeeds, handle: refuseUnknown},
 		},

@@ -37,12 +37,12 @@ func tryRow(t *testing.T, row *ownOperation, want ownCase) {
 		isHandled = true
 		handle(c, q, query)
 	}
-	try := func(level message.Level, lacks string, isRefused bool, code message.Code) (logged string) {
+	try := func(lacks string, isRefused bool, code message.Code) (logged string) {
 		isHandled = false
-		h := lacking(t, level, lacks)
+		h := lacking(t, lacks)
 		if got := h.ownCode(want.tag, want.query); isHandled == isRefused || (isRefused && got != code) {
-			t.Errorf("at level %d without %q: handled: %t, code %d; want a refusal with %d: %t",
-				level, lacks, isHandled, got, code, isRefused)
+			t.Errorf("without %q: handled: %t, code %d; want a refusal with %d: %t",
+				lacks, isHandled, got, code, isRefused)
 		}
 		return h.logged.String()
 	}
@@ -51,18 +51,16 @@ func tryRow(t *testing.T, row *ownOperation, want ownCase) {
 		"describe": message.ClusterAuthorizationFailed, "alter": message.ClusterAuthorizationFailed,
 		"topic": message.TopicAuthorizationFailed, "group": message.GroupAuthorizationFailed,
 	} {
-		logged := try(message.NewestLevel, right, has(right), code)
+		logged := try(right, has(right), code)
 		isQuiet := want.tag == 10100 && right == "describe"
 		if strings.Contains(logged, "access denied") != (has(right) && !isQuiet) {
 			t.Errorf("without %q the audit log is\n%s", right, logged)
 		}
 	}
-	try(message.NewestLevel, "lease", has("lease"), message.BrokerNotAvailable)
-	try(message.NewestLevel, "login", has("lease"), message.ClusterAuthorizationFailed)
-	try(message.NewestLevel, "leader", has("leader"), message.NotController)
-	for level := message.Level1; level <= message.NewestLevel; level++ {
-		try(level, "", level < want.level, message.PolicyViolation)
-	}
+	try("lease", has("lease"), message.BrokerNotAvailable)
+	try("login", has("lease"), message.ClusterAuthorizationFailed)
+	try("leader", has("leader"), message.NotController)
+	try("", false, message.OK)
 }
 
 func TestEachOwnOperationHasARow(t *testing.T) {
@@ -89,11 +87,11 @@ func TestOwnQueriesAreJSONOfALimitedSize(t *testing.T) {
 		if tag.bytesMax != limits[tag.tag] {
 			t.Errorf("the tag %d takes %d bytes, want %d", tag.tag, tag.bytesMax, limits[tag.tag])
 		}
-		if got := lacking(t, message.NewestLevel, "").ownCode(tag.tag, "{"); got != message.InvalidRequest {
+		if got := lacking(t, "").ownCode(tag.tag, "{"); got != message.InvalidRequest {
 			t.Errorf("invalid JSON in the tag %d gets the code %d", tag.tag, got)
 		}
 	}
-	h, longest := lacking(t, message.NewestLevel, ""), fmt.Sprintf("%*s", limits[10200], `{"resume":7}`)
+	h, longest := lacking(t, ""), fmt.Sprintf("%*s", limits[10200], `{"resume":7}`)
 	fits, exceeds := h.ownCode(10200, longest), h.ownCode(10200, longest+" ")
 	if fits != message.OK || exceeds != message.InvalidRequest {
 		t.Errorf("the longest query gets the code %d, and a longer one %d", fits, exceeds)

@@ -19,7 +19,8 @@ var alterPartitionReassignments = api{key: 45, min: 0, max: 1, lease: changesMet
 
 func onAlterPartitionReassignments(c stage.Context, r *Request, q *kmsg.AlterPartitionAssignmentsRequest) {
 	intent, isTagged := protocol.Field(&q.UnknownTags, protocol.PlacementTag)
-	ask := &message.ReassignPartitions{KeepReplicationFactor: !q.AllowReplicationFactorChange, Placement: placementChange(r.Image, string(intent))}
+	ask := &message.ReassignPartitions{KeepReplicationFactor: !q.AllowReplicationFactorChange,
+		Placement: placementChange(string(intent))}
 	for _, t := range q.Topics {
 		for _, p := range t.Partitions {
 			move := message.Reassignment{TopicPartition: message.TopicPartition{Topic: t.Topic, Index: p.Partition}}
@@ -56,13 +57,12 @@ func onAlterPartitionReassignments(c stage.Context, r *Request, q *kmsg.AlterPar
 	askController(c, r, ask, requestTimeout(q.TimeoutMillis), respond)
 }
 
-// placementChange returns what a request does to placements, given its PlacementTag. Below Level4
-// no move is marked, and the controller refuses a release.
-func placementChange(img *image.Image, intent string) message.PlacementChange {
-	switch {
-	case intent == protocol.ReleasePartitions:
+// placementChange returns what a request does to placements, given its PlacementTag.
+func placementChange(intent string) message.PlacementChange {
+	switch intent {
+	case protocol.ReleasePartitions:
 		return message.ReleasePlacement
-	case intent == protocol.PlannedMoves || img.Level() < message.Level4:
+	case protocol.PlannedMoves:
 		return message.KeepPlacement
 	}
 	return message.MarkExplicit

@@ -24,10 +24,11 @@ func TestReassignmentsGoToTheController(t *testing.T) {
 	for version := int16(0); version <= 1; version++ {
 		h := newHarness(t, cluster(map[string]int{"t": 2}))
 		h.reply = func(to message.Address, what any) any {
-			want := &message.ReassignPartitions{KeepReplicationFactor: version == 1, Partitions: []message.Reassignment{
+			want := &message.ReassignPartitions{KeepReplicationFactor: version == 1, Placement: message.MarkExplicit}
+			want.Partitions = []message.Reassignment{
 				{TopicPartition: message.TopicPartition{Topic: "t", Index: 0}, Replicas: []message.NodeID{2, 3}},
 				{TopicPartition: message.TopicPartition{Topic: "t", Index: 1}},
-				{TopicPartition: message.TopicPartition{Topic: "u", Index: 0}, Replicas: []message.NodeID{2, 3}}}}
+				{TopicPartition: message.TopicPartition{Topic: "u", Index: 0}, Replicas: []message.NodeID{2, 3}}}
 			if to != message.ControllerAt(me) || !reflect.DeepEqual(what, want) {
 				t.Errorf("%v was asked for %+v", to, what)
 			}

@@ -118,10 +118,6 @@ func (p *produce) readTopic(c stage.Context, d *reader) (t producedTopic) {
 		t.name = d.text()
 	}
 	t.topic, t.code = p.r.findTopic(c, kmsg.ACLOperationWrite, string(t.name), t.id, byID)
-	if byID && t.topic != nil && p.r.conn.hasWrittenByOtherName(t.topic) {
-		t.topic = nil
-		t.code = message.UnknownTopicID
-	}
 	t.partitionCount = max(d.length(), 0)
 	p.partitions = slices.Grow(p.partitions, t.partitionCount)
 	for range t.partitionCount {

@@ -81,9 +81,8 @@ func (q restoreQuery) status(c stage.Context, query *restoring.Query) {
 		cluster := &restoring.Cluster{HasStore: q.Layers().Text(setting.RemoteURL) != "", TakeOverFrom: found.TakeOverFrom,
 			HasBackup: found.Tiers != nil && (found.Held || found.TakeOverFrom != ""),
 			Retention: cut.DefaultRetention(q.Layers()), Topics: map[string]restoring.Existing{},
-			AllowsByDefault: q.Layers().Bool("allow.everyone.if.no.acl.found"), HasShareGroups: q.Image.Level() >= message.Level4}
-		cluster.HasLevel5 = q.Image.Level() >= message.Level5
-		cluster.Level = q.Image.Level()
+			AllowsByDefault: q.Layers().Bool("allow.everyone.if.no.acl.found"), Level: q.Image.Level(),
+			HasShareGroups: true, HasLevel5: true}
 		if login := q.loginForController(c); login != nil && login.Token == "" && login.StoredKey == "" {
 			cluster.FirstAdministrator = login.User
 		}

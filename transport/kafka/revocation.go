@@ -42,9 +42,9 @@ func (r *Request) checkAltersPasswords(c stage.Context) message.Problem {
 }
 
 // loginForController returns the login that the controller checks again, since this node's image
-// may lack a revocation. It is nil below the level at which all controllers can read it.
+// may lack a revocation. It is nil without a login.
 func (r *Request) loginForController(c stage.Context) *message.Login {
-	if r.conn.login == nil || r.Image.Level() < message.Level3 {
+	if r.conn.login == nil {
 		return nil
 	}
 	return r.conn.login.Login(c.Now())

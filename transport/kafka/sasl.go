@@ -105,7 +105,6 @@ func (k *connection) decideLogin(c stage.Context, r *Request, token []byte, resp
 	if env.Nonce == nil {
 		env.Nonce = func() string { return strconv.FormatUint(c.Rand().Uint64(), 36) }
 	}
-	env.RefusesTokens = k.opts.HasUnchosenUnsignedTokens && r.Image.WasFounded07()
 	k.noteLoginStep(r.Image, c.Now())
 	answer, lifetime, failed := k.login.Step(&env, token)
 	if failed == nil {

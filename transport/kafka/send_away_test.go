@@ -205,9 +205,7 @@ func TestAdminRequestsAreSentAway(t *testing.T) {
 }
 
 func TestWaitingQueriesOfDeletedTopicsAreSentAway(t *testing.T) {
-	level := &message.FeatureRecord{Name: message.LevelFeature, Level: int16(message.Level6)}
-	release := []message.Endpoint{message.Release{Level: message.Level6}.Endpoint()}
-	img := leased(cluster(nil, level, &message.BrokerRecord{Node: me, Epoch: 2, Endpoints: release}), time.Hour)
+	img := leased(cluster(nil), time.Hour)
 	undelete := &protocol.Undelete{ID: message.TopicID{9}.String(), Name: "u"}
 	for _, query := range []protocol.DeletedQuery{{Undelete: undelete}, {List: &protocol.DeletedFilter{}}} {
 		h, q := newHarness(t, img), kmsg.NewPtrDescribeClusterRequest()

@@ -78,8 +78,6 @@ func (a authoredChange) lookUpTopics(c stage.Context,
 	switch id, leader, code := coordinatorPartition(r.Image, message.OffsetsTopic, a.Name); {
 	case code != message.OK: // the cluster has no groups
 		then(c, none, message.OK)
-	case r.Image.Level() < message.Level5 && leader != r.Node():
-		then(c, none, message.OK)
 	case leader == message.NoNode:
 		then(c, none, message.CoordinatorNotAvailable)
 	default:
@@ -140,7 +138,7 @@ func (a authoredChange) addAuthors() message.Problem {
 	})
 	for _, name := range setting.Authored {
 		at := slices.IndexFunc(a.Ops, func(op message.ConfigOp) bool { return op.Name == name })
-		if at < 0 || a.r.Image.Level() < message.Level5 {
+		if at < 0 {
 			continue
 		}
 		if len(earlier[name]) > authorsBytesMax {
@@ -165,13 +163,9 @@ func (a authoredChange) addAuthors() message.Problem {
 // checkGroupsFit refuses authors whose groups cannot be stored. None may be left out, since a later
 // deny can be for any of them.
 func (a authoredChange) checkGroupsFit(op message.ConfigOp) message.Problem {
-	switch {
-	case op.Value == nil || len(a.author.Groups) == 0:
+	if op.Value == nil || len(a.author.Groups) == 0 || len(*op.Value) <= authorsBytesMax {
 		return message.Problem{}
-	case len(*op.Value) > authorsBytesMax:
-		return message.Problem{Code: message.InvalidConfig, Message: fmt.Sprintf("The groups of your token are stored "+
-			"with %s, and exceed %d bytes: use a login with fewer.", op.Name, authorsBytesMax)}
 	}
-	return a.r.Image.Require(message.Level7, "A change of "+strings.TrimPrefix(op.Name, setting.AuthorPrefix)+
-		" by a login with groups")
+	return message.Problem{Code: message.InvalidConfig, Message: fmt.Sprintf("The groups of your token are stored "+
+		"with %s, and exceed %d bytes: use a login with fewer.", op.Name, authorsBytesMax)}
 }

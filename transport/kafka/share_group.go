@@ -19,12 +19,8 @@ var shareGroupHeartbeatAPI = api{key: 76, min: 1, max: 1, handle: decoded(onShar
 // shareGroupDescribeAPI serves ShareGroupDescribe, which describes share groups with their members.
 var shareGroupDescribeAPI = api{key: 77, min: 1, max: 1, handle: decoded(onShareGroupDescribe), schema: "[s] 1"}
 
-// requireFeature returns UnsupportedVersion unless a feature of Level4 is in force. what begins the
-// message.
+// requireFeature returns UnsupportedVersion unless a feature is enabled. what begins the message.
 func (r *Request) requireFeature(feature, what string) message.Problem {
-	if p := r.Image.Require(message.Level4, what); p.Code != message.OK {
-		return message.Problem{Code: message.UnsupportedVersion, Message: p.Message}
-	}
 	if r.Image.Feature(feature) < 1 {
 		return message.Problem{Code: message.UnsupportedVersion, Message: fmt.Sprintf("%s needs the feature %s, which is disabled.", what, feature)}
 	}

@@ -38,8 +38,7 @@ func fetchesInRotation(software string, mode int8) bool {
 // fetchBegins looks for the member's other sessions, at the first fetch that can have some.
 func (o *shareOffers) fetchBegins(c stage.Context, f *shareRequest, mode int8) {
 	o.image = f.r.Image
-	if o.session != nil || o.image.BrokerCount() < 2 || !fetchesInRotation(f.r.conn.software, mode) ||
-		o.image.Level() < message.Level5 {
+	if o.session != nil || o.image.BrokerCount() < 2 || !fetchesInRotation(f.r.conn.software, mode) {
 		return
 	}
 	o.session = f.session

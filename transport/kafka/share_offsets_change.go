@@ -33,10 +33,6 @@ func onAlterShareGroupOffsets(c stage.Context, r *Request, q *kmsg.AlterShareGro
 	}
 	calls, ask := &shareCalls{r: r}, &message.FindShareTopics{Group: q.GroupID, Purpose: message.ToResetShare}
 	if startsIfNew(q) {
-		if p := r.Image.Require(message.Level5, "Creating a queue"); p.Code != message.OK {
-			fail(c, message.Problem{Code: message.UnsupportedVersion, Message: p.Message})
-			return
-		}
 		ask.Purpose = message.ToStartShare
 	}
 	for _, t := range q.Topics {

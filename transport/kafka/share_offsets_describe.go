@@ -156,7 +156,7 @@ func (d *shareDescription) addPartition(c stage.Context, group string, id messag
 	ask := d.query
 	ask.Group = group
 	ask.Partition = id
-	ask.Inspect = d.r.Image.Level() >= message.Level5
+	ask.Inspect = true
 	d.add(c, &ask, func(c stage.Context, answer any, p message.Problem) {
 		setProblem(&to.ErrorCode, &to.ErrorMessage, p)
 		if m, ok := answer.(*message.ShareDescribed); ok {

@@ -15,8 +15,7 @@ import (
 func shareAdministrator(t *testing.T, leaders func(*message.ResetShare) any) (h *harness, forgotten *[]message.TopicID) {
 	img := cluster(map[string]int{groupTopic: 1, "t": 2, "wide": 3 * shareCallsAtOnce},
 		&message.BrokerRecord{Node: me, Epoch: 2, Incarnation: message.TopicID{9},
-			Endpoints: []message.Endpoint{{Listener: "PLAINTEXT", Protocol: "PLAINTEXT"}, message.Release{Level: message.Level4}.Endpoint()}},
-		&message.FeatureRecord{Name: message.LevelFeature, Level: int16(message.Level4)},
+			Endpoints: []message.Endpoint{{Listener: "PLAINTEXT", Protocol: "PLAINTEXT"}}},
 		&message.FeatureRecord{Name: message.ShareVersionFeature, Level: 1})
 	h, forgotten = newHarness(t, img), new([]message.TopicID)
 	audited(h)
@@ -87,8 +86,8 @@ func TestShareOffsetsAreChangedInSteps(t *testing.T) {
 	}
 }
 
-// TestNewGroupTypesNeedLevel4 checks that nothing is sent to an actor below that level.
-func TestNewGroupTypesNeedLevel4(t *testing.T) {
+// TestGroupTypesNeedTheirFeatures checks that nothing is sent to an actor without them.
+func TestGroupTypesNeedTheirFeatures(t *testing.T) {
 	for _, c := range []struct {
 		q       kmsg.Request
 		version int16

@@ -15,7 +15,7 @@ import (
 // keepsLocks reports whether all locks of a group are stored.
 func (f *shareRequest) keepsLocks(group string) bool {
 	settings := f.r.Image.Share(group, f.r.Layers())
-	return settings.IsQueue() && f.r.Image.Level() >= message.Level5
+	return settings.IsQueue()
 }
 
 // finish relays the acknowledgements for partitions that have another leader, and then responds.
@@ -45,13 +45,13 @@ func (f *shareRequest) finish(c stage.Context) {
 	calls.run(c, f.conclude)
 }
 
-func (one *shareResult) hasMoved() bool {
-	return one.ackProblem.Code == message.NotLeaderOrFollower && len(one.batches) > 0
+func (result *shareResult) hasMoved() bool {
+	return result.ackProblem.Code == message.NotLeaderOrFollower && len(result.batches) > 0
 }
 
-func (one *shareResult) noteGivenBack() {
-	if one.ackTicket != (message.ShareTicket{}) {
-		one.givenBack = one.records.Ranges
+func (result *shareResult) noteGivenBack() {
+	if result.ackTicket != (message.ShareTicket{}) {
+		result.givenBack = result.records.Ranges
 	}
 }
 

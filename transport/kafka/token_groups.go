@@ -3,7 +3,6 @@ package kafka
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/transport/kafka/auth"
@@ -32,18 +31,4 @@ func (k *connection) checkKeepsGroups(t *message.DelegationToken) message.Code {
 	k.opts.Audit.Denied(k.auditClient(), kmsg.CreateDelegationToken.Name(), createsTokens(t.Owner),
 		"a delegation token would lack the groups of this login")
 	return message.DelegationTokenRequestNotAllowed
-}
-
-// checkGroupDenials refuses a new deny for a group while an older node may be in the cluster, since
-// that node would let the members in. A mirror's copy is better stored than left out.
-func (k *connection) checkGroupDenials(img *image.Image, rules []message.ACL) message.Problem {
-	if direct := k.opts.direct; (direct != nil && direct.IsNode) || !k.opts.policy.ReadsGroups() {
-		return message.Problem{}
-	}
-	for i := range rules {
-		if a := &rules[i]; a.IsForGroup() && a.Permission == kmsg.ACLPermissionTypeDeny && !img.HasACL(a) {
-			return img.Require(message.Level7, "A deny for a group")
-		}
-	}
-	return message.Problem{}
 }

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
-	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/sdk/vitals"
@@ -67,8 +65,6 @@ type topicUse struct {
 type notedUse struct {
 	traffic *topicTraffic
 	at      time.Time
-	// name is the topic's name at that time.
-	name string
 	// ofTopic and ofUser are nil without a ledger.
 	ofTopic, ofUser *usage.Flow
 }
@@ -88,11 +84,12 @@ func (r *Request) countTraffic(id message.PartitionID, writes bool, records int6
 		who := vitals.Client{Principal: clipName(k.principal), ClientID: clipName(r.clientID), Writes: use.writes,
 			Host: access.RemoteAddress(k.clientConn.Remote()).String()}
 		noted = notedUse{traffic: k.opts.Traffic.noteClient(use.topic, who, r.arrived), at: r.arrived}
-		if t := r.Image.StoredTopic(id.Topic); t != nil {
-			noted.name = t.Name
-		}
 		if ledger := k.opts.Traffic.Ledger; ledger != nil {
-			noted.ofTopic = ledger.Topics.Of(cmp.Or(noted.name, usage.Other))
+			name := usage.Other
+			if t := r.Image.StoredTopic(id.Topic); t != nil {
+				name = t.Name
+			}
+			noted.ofTopic = ledger.Topics.Of(name)
 			noted.ofUser = ledger.OfUser(k.principal)
 		}
 		k.topicUses[use] = noted
@@ -108,17 +105,6 @@ func (r *Request) countTraffic(id message.PartitionID, writes bool, records int6
 	noted.traffic.totals[direction].Add(int64(bytes))
 	noted.traffic.totals[2+direction].Add(records)
 	noted.traffic.partitions.of(id.Index)[direction].Add(int64(bytes))
-}
-
-// hasWrittenByOtherName reports whether a topic has kept its id through a change of its name, as
-// below feature level 7, and this connection has written to it before. The client then means the
-// former name.
-func (k *connection) hasWrittenByOtherName(t *image.Topic) bool {
-	if len(t.Deletions) == 0 || t.IDName != "" {
-		return false
-	}
-	noted, isKnown := k.topicUses[topicUse{t.ID, true}]
-	return isKnown && noted.name != t.Name
 }
 
 // countFetched counts the records of a partition in a response, from the wanted offset on.

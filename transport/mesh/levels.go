@@ -12,7 +12,7 @@ import (
 // the answer for an address without an actor.
 func (m *Mesh) refuseUnreadable(env *stage.Envelope) bool {
 	need := max(env.To.Kind.Level(), env.From.Kind.Level())
-	if need == message.Level1 || m.opts.PeerLacks == nil || !m.opts.PeerLacks(env.To.Node, need) {
+	if need == message.FloorLevel || !m.Link(env.To.Node).MayBeOlder {
 		return false
 	}
 	if m.counts.unreadable.add(time.Now()) {

@@ -36,6 +36,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/transport/mesh/link"
@@ -167,11 +168,12 @@ func (m *Mesh) Link(n message.NodeID) stage.LinkState {
 	p := m.peers[n]
 	m.mu.RUnlock()
 	if p == nil {
-		return stage.LinkState{}
+		return stage.LinkState{MayBeOlder: true}
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return stage.LinkState{RoundTrip: p.link.RoundTrip().Truncate(time.Millisecond), Patience: p.link.Patience(), Silent: p.link.Silent()}
+	return stage.LinkState{RoundTrip: p.link.RoundTrip().Truncate(time.Millisecond), Patience: p.link.Patience(),
+		Silent: p.link.Silent(), MayBeOlder: p.link.PeerLevel() < message.NewestLevel}
 }
 
 // Close closes the mesh and returns when all of its goroutines have ended. It drops what waits to
@@ -253,7 +255,8 @@ func (m *Mesh) peer(n message.NodeID) *peer {
 		return p
 	}
 	p = &peer{mesh: m, node: n, bulk: bulkSender{wake: make(chan struct{}, 1)},
-		link: link.New(link.Self{Cluster: m.opts.Cluster, Node: m.opts.Node, Incarnation: m.opts.Incarnation, HelloPayload: m.bulk.endpoint.encode()}, m.opts.Limits)}
+		link: link.New(link.Self{Cluster: m.opts.Cluster, Node: m.opts.Node, Incarnation: m.opts.Incarnation,
+			Level: message.NewestLevel, HelloPayload: m.bulk.endpoint.encode()}, m.opts.Limits)}
 	m.running.Go(p.sendBulk)
 	m.peers[n] = p
 	m.list = append(slices.Clip(m.list), p)

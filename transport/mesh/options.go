@@ -50,8 +50,6 @@ type Options struct {
 	// PeerDown reports that a node was lost. Envelopes to it and from it may be lost, too. No
 	// envelope of the next session is received or sent until PeerDown returns.
 	PeerDown func(message.NodeID)
-	// PeerLacks reports whether a node is known to lack a feature level; nil: none is.
-	PeerLacks func(message.NodeID, message.Level) bool
 	// PeerStops reports whether a node is in a controlled shutdown, so that the end of its link is
 	// no reason for a warning; nil: none is.
 	PeerStops func(message.NodeID) bool

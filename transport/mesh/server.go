@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/transport/mesh/link"
 )
@@ -130,7 +131,7 @@ func (o *Options) serverName() string {
 }
 
 // addressOfRoute returns where the node at the other end of a route listens; empty if that is not
-// known. Nodes below message.Level3 have no address in their names.
+// known.
 func addressOfRoute(r *server.RouteInfo) string {
 	if _, address, named := strings.Cut(r.RemoteName, "@"); named && !strings.HasSuffix(address, ":0") {
 		return address

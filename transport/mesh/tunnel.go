@@ -18,9 +18,6 @@ const tunnelMagic = "TRPT\x01"
 
 // OpenTunnel connects to Options.Tunnel of another node.
 func (m *Mesh) OpenTunnel(ctx context.Context, to message.NodeID) (net.Conn, error) {
-	if m.opts.PeerLacks != nil && m.opts.PeerLacks(to, message.Level3) {
-		return nil, errors.New("it runs an older release: upgrade it")
-	}
 	at, isUp := m.endpointOf(to)
 	if !isUp {
 		return nil, errors.New("it is not connected to this node")

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-
-	"github.com/troupe-broker/troupe/actors/message"
 )
 
 func TestATunnelNeedsTheToken(t *testing.T) {
@@ -19,11 +17,8 @@ func TestATunnelNeedsTheToken(t *testing.T) {
 	}
 }
 
-func TestNoTunnelLeadsToAnOlderOrUnknownNode(t *testing.T) {
-	m := &Mesh{opts: Options{PeerLacks: func(node message.NodeID, _ message.Level) bool { return node == 2 }}}
-	for node, want := range map[message.NodeID]string{2: "older release", 3: "not connected"} {
-		if _, err := m.OpenTunnel(t.Context(), node); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("node %d gives %v", node, err)
-		}
+func TestNoTunnelLeadsToAnUnknownNode(t *testing.T) {
+	if _, err := new(Mesh).OpenTunnel(t.Context(), 3); err == nil || !strings.Contains(err.Error(), "not connected") {
+		t.Errorf("got %v", err)
 	}
 }

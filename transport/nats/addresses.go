@@ -35,7 +35,7 @@ type addressEntry struct {
 // ask asks the nodes whose addresses are not known.
 func (a *addressBook) ask(c stage.Context) {
 	img, _ := c.Published(message.BrokerAt(c.Self().Node)).(*image.Image)
-	if img == nil || img.Level() < message.Level5 {
+	if img == nil {
 		return
 	}
 	a.mu.Lock()

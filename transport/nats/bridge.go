@@ -120,7 +120,6 @@ func (b *bridge) open(s *server.Server, user, password string) error {
 			_ = s.DisconnectClientByID(c.Cid) // it may be gone
 		}})
 	b.running.Go(b.watchRules)
-	b.running.Go(b.watchUnannounced)
 	b.running.Go(func() { b.readers.watch(s, b.closed) })
 	b.running.Go(func() {
 		for {

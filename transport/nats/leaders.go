@@ -2,7 +2,6 @@ package nats
 
 import (
 	"strings"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/transport/nats/pulls"
@@ -64,46 +63,10 @@ func (b *bridge) noteLeader(subject string) {
 		return
 	}
 	if known, ok := b.knownLeader(l.Stream); ok && !l.IsReplacedBy(known) {
-		b.endWaits(l, (*pulls.Table).Announced)
+		b.endWaits(l)
 	}
 }
 
 func (b *bridge) isAnnounced(l pulls.Leader) bool {
 	return b.subscribers.has(subscription{subject: l.Subject()})
-}
-
-// isRouted reports whether another node takes the pulls of a stream.
-func (b *bridge) isRouted(stream string) bool {
-	return b.subscribers.has(subscription{subject: pullPrefix + stream + ".*"})
-}
-
-// unannouncedPause is the least time that a leader of an earlier release gets to load its stream.
-const unannouncedPause = time.Second
-
-// watchUnannounced finds new leaders of earlier releases in the metadata. It returns when the
-// cluster can have no such node any more, or the bridge is closed.
-func (b *bridge) watchUnannounced() {
-	var seen map[pulls.Leader]bool
-	for {
-		select {
-		case <-b.closed:
-			return
-		case <-time.After(unannouncedPause):
-		}
-		if img := b.metadata.image(); img != nil && img.Level() >= message.Level5 {
-			return
-		}
-		b.outlets.mu.Lock()
-		streams := b.outlets.waits.Streams()
-		b.outlets.mu.Unlock()
-		before := seen
-		seen = map[pulls.Leader]bool{}
-		for _, stream := range streams {
-			l, ok := b.knownLeader(stream)
-			seen[l] = ok && l.Node != int(message.NoNode) && b.isRouted(stream) && !b.isAnnounced(l)
-			if seen[l] && before[l] {
-				b.endWaits(l, (*pulls.Table).Unannounced)
-			}
-		}
-	}
 }

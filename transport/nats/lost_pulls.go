@@ -39,7 +39,6 @@ func (k *localClient) noteWait(stream string, w pulls.Wait) {
 		// The server has an announcement a moment before the bridge. A client's wildcard is none.
 		noLeader := pulls.Leader{Stream: stream, Node: l.Node, Epoch: -1}
 		w.IsEarly = b.hasInterest(l.Subject()) && !b.hasInterest(noLeader.Subject())
-		w.IsUnrouted = !b.hasInterest(pullPrefix + stream + "." + w.Consumer)
 	}
 	t := k.outlets
 	t.mu.Lock()
@@ -63,9 +62,9 @@ const (
 )
 
 // endWaits notifies the clients whose requests a leader does not have.
-func (b *bridge) endWaits(l pulls.Leader, takeLost func(*pulls.Table, pulls.Leader) []pulls.Wait) {
+func (b *bridge) endWaits(l pulls.Leader) {
 	b.outlets.mu.Lock()
-	lost := takeLost(&b.outlets.waits, l)
+	lost := b.outlets.waits.Announced(l)
 	b.outlets.mu.Unlock()
 	var ordered []pulls.Wait
 	for _, w := range lost {

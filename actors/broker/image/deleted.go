@@ -136,23 +136,6 @@ func (i *Image) DeletedFor(t *Topic) time.Duration {
 	return setting.Duration(i.deletionClock - t.Deletion().Clock)
 }
 
-// DeletedRetention returns how long deleted topics are kept; 0 if a deletion is final.
-func (i *Image) DeletedRetention(l setting.Layers) time.Duration {
-	if i == nil || i.RecordedLevel() < message.Level6 {
-		return 0
-	}
-	return l.Millis(setting.DeletedTopicRetention)
-}
-
-// NewDeletion returns a request to delete topics. Older levels keep no deleted topics, and their
-// request has neither client nor purge.
-func (i *Image) NewDeletion(by string, purge message.Purge, topics ...message.TopicRef) *message.DeleteTopics {
-	if i == nil || i.RecordedLevel() < message.Level6 {
-		return &message.DeleteTopics{Topics: topics}
-	}
-	return &message.DeleteTopics{Topics: topics, By: by, Purge: purge}
-}
-
 func deletedKey(t *Topic) string { return numberKey(t.Deletion().Index) + t.Name }
 
 // renameTopic applies a TopicNameRecord. In a snapshot, the topic has the name already.

@@ -38,9 +38,6 @@ type Image struct {
 	// LeaseEnd is when the image is too old even without Stale, which a process that was paused has
 	// had no chance to set. It is zero without heartbeats.
 	LeaseEnd time.Time
-	// Probed has, by incarnation, the feature levels of nodes that report none. It comes from no
-	// record.
-	Probed map[message.TopicID]message.Level
 
 	// topics are by name. All maps are copied on write.
 	topics sorted.Map[*Topic]
@@ -355,7 +352,7 @@ func (i *Image) Offline(nodes []message.NodeID) []message.NodeID {
 // cluster-wide default of all brokers.
 func (i *Image) Config(kind message.ResourceKind, name string) Overrides {
 	o, _ := i.configs.Get(configKey(kind, name))
-	return o
+	return i.inForce(kind, o)
 }
 
 // Configured returns the resources of a kind that have overrides, ordered by name.
@@ -365,7 +362,7 @@ func (i *Image) Configured(kind message.ResourceKind) iter.Seq2[string, Override
 		i.configs.Ascend(prefix, func(key string, o Overrides) bool {
 			name, isOfKind := strings.CutPrefix(key, prefix)
 			isDeleted := kind == message.ResourceTopic && protocol.IsAlias(name)
-			return isOfKind && (isDeleted || yield(name, o))
+			return isOfKind && (isDeleted || yield(name, i.inForce(kind, o)))
 		})
 	}
 }

@@ -45,19 +45,30 @@ func (i *Image) Layers(node message.NodeID, static setting.Values) setting.Layer
 		Static:  static,
 
 		Replicated: i.ReplicatesByDefault(),
-		Founded:    i.Feature(message.DefaultsFeature) >= message.Defaults06 && i.RecordedLevel() >= message.Level6,
-		Founded07:  i.WasFounded07() && i.RecordedLevel() >= message.Level7,
 	}
 }
 
-// WasFounded07 reports whether a release after 0.6 has founded the cluster.
-func (i *Image) WasFounded07() bool { return i.Feature(message.DefaultsFeature) >= message.Defaults07 }
-
 // ReplicatesByDefault reports whether topics get three replicas, of which two must be in sync,
-// unless a setting has other numbers. All nodes have to agree on that, so it needs Level4.
+// unless a setting has other numbers. All nodes have to agree on that, and those of the previous
+// release follow message.ReplicatedFeature.
 func (i *Image) ReplicatesByDefault() bool {
-	return i.BrokerCount() >= setting.DefaultReplicas && i.Feature(message.DefaultsFeature) >= message.Defaults04 &&
-		i.RecordedLevel() >= message.Level4
+	return i.BrokerCount() >= setting.DefaultReplicas &&
+		(i.Level() >= message.Level8 || i.Feature(message.ReplicatedFeature) > 0)
+}
+
+// inForce returns stored overrides as every reader sees them. Below Level8 a group's may have an
+// edition, which reads like the settings that its migration will store.
+func (i *Image) inForce(kind message.ResourceKind, stored Overrides) Overrides {
+	if kind != message.ResourceGroup || stored == nil {
+		return stored
+	}
+	return setting.WithoutEdition(stored, int(i.RecordedLevel()))
+}
+
+// StoredGroupConfig returns a group's overrides as the records have them, with any edition.
+func (i *Image) StoredGroupConfig(group string) Overrides {
+	stored, _ := i.configs.Get(configKey(message.ResourceGroup, group))
+	return stored
 }
 
 // SpansRacks reports whether nodes are in so many racks, as min.insync.racks counts them. A node

@@ -10,7 +10,7 @@ import (
 
 // HasProbations reports whether sick nodes are put on probation in this cluster.
 func (i *Image) HasProbations(l setting.Layers) bool {
-	return i.BrokerCount() > 1 && i.Level() >= message.Level5 && l.Bool(setting.ProbationEnable)
+	return i.BrokerCount() > 1 && l.Bool(setting.ProbationEnable)
 }
 
 // OnProbation reports whether a node is on probation.
@@ -24,12 +24,12 @@ func (i *Image) Fit(id message.NodeID) bool { return i.Active(id) && !i.OnProbat
 
 // CanSpare reports whether the replicas in rest can do without a node on probation.
 //
-// From Level7 on, a node that can still copy records also stays as the leader's only successor.
+// A node that can still copy records also stays as the leader's only successor.
 // Otherwise a topic with two replicas would be offline while its healthy node restarts.
 func (i *Image) CanSpare(n message.NodeID, rest []message.NodeID, least setting.InSync) bool {
 	reason := i.Broker(n).Probation.Reason
 	canCopy := reason != message.DiskHangs && reason != message.LinkCut
-	if canCopy && len(rest) < 2 && i.Level() >= message.Level7 {
+	if canCopy && len(rest) < 2 {
 		return false
 	}
 	return len(rest) >= least.Replicas && i.SpansRacks(rest, least.Racks)

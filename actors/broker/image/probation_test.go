@@ -16,23 +16,20 @@ func TestWhoIsKeptOutOfAnISR(t *testing.T) {
 		state message.MetadataRecord
 		isr   []message.NodeID
 		least setting.InSync
-		level message.Level
 		isOut bool
 	}{
-		"healthy":          {sick(message.NoProbation), both, setting.InSync{Replicas: 2}, 7, false},
-		"fenced":           {&message.FenceRecord{Node: 3, Fenced: true}, alone, setting.InSync{Replicas: 2}, 7, true},
-		"stopping":         {&message.DrainRecord{Node: 3, Draining: true}, both, setting.InSync{Replicas: 3}, 7, true},
-		"not needed":       {sick(message.DiskSlow), both, setting.InSync{Replicas: 2}, 7, true},
-		"too few replicas": {sick(message.DiskSlow), both, setting.InSync{Replicas: 3}, 7, false},
-		"too few racks":    {sick(message.DiskSlow), both, setting.InSync{Replicas: 2, Racks: 3}, 7, false},
-		"only successor":   {sick(message.FollowerSlow), alone, setting.InSync{Replicas: 1}, 7, false},
-		"older controller": {sick(message.FollowerSlow), alone, setting.InSync{Replicas: 1}, 6, true},
-		"cannot copy":      {sick(message.DiskHangs), alone, setting.InSync{Replicas: 1}, 7, true},
+		"healthy":          {sick(message.NoProbation), both, setting.InSync{Replicas: 2}, false},
+		"fenced":           {&message.FenceRecord{Node: 3, Fenced: true}, alone, setting.InSync{Replicas: 2}, true},
+		"stopping":         {&message.DrainRecord{Node: 3, Draining: true}, both, setting.InSync{Replicas: 3}, true},
+		"not needed":       {sick(message.DiskSlow), both, setting.InSync{Replicas: 2}, true},
+		"too few replicas": {sick(message.DiskSlow), both, setting.InSync{Replicas: 3}, false},
+		"too few racks":    {sick(message.DiskSlow), both, setting.InSync{Replicas: 2, Racks: 3}, false},
+		"only successor":   {sick(message.FollowerSlow), alone, setting.InSync{Replicas: 1}, false},
+		"cannot copy":      {sick(message.DiskHangs), alone, setting.InSync{Replicas: 1}, true},
 	} {
-		records := []message.MetadataRecord{&message.FeatureRecord{Name: message.LevelFeature, Level: int16(c.level)}}
+		var records []message.MetadataRecord
 		for i, rack := range []string{"a", "b", "c"} {
-			records = append(records, &message.BrokerRecord{Node: message.NodeID(i + 1), Rack: rack,
-				Endpoints: []message.Endpoint{message.Release{Level: c.level}.Endpoint()}})
+			records = append(records, &message.BrokerRecord{Node: message.NodeID(i + 1), Rack: rack})
 		}
 		img, _, err := Empty().Apply(1, append(records, c.state)...)
 		if err != nil {

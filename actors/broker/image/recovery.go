@@ -34,9 +34,3 @@ func (i *Image) ElectionsUpTo(id message.PartitionID, epoch int32) message.Uncle
 	}
 	return nil
 }
-
-// RecordsUncleanElections reports whether every node can read them. All nodes of a recovered
-// cluster can, whatever its lost nodes have registered.
-func (i *Image) RecordsUncleanElections() bool {
-	return i.Recoveries() > 0 || i.Level() >= message.Level3
-}

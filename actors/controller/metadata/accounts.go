@@ -16,7 +16,7 @@ const (
 func accountRecords(img *image.Image, m *message.NoteAccounts) (records []message.MetadataRecord) {
 	mirror := img.Mirror(m.Mirror)
 	isKey := m.Key == message.AccountCopied || m.Key == message.AccountSeen
-	if mirror == nil || !isKey || img.Level() < message.Level5 {
+	if mirror == nil || !isKey {
 		return nil
 	}
 	room := accountNotesMax

@@ -70,6 +70,9 @@ func (t *task) alterResource(r *message.AlterResource, replace bool) message.Pro
 		return p
 	}
 	own := t.image().Config(r.Kind, r.Name)
+	if r.Kind == message.ResourceGroup { // else a setting that is deleted would return from an edition
+		t.collect(configChanges(r.Resource, t.image().StoredGroupConfig(r.Name), own)...)
+	}
 	next := own
 	if replace {
 		next = keepProtection(own, keptByReplace(own))
@@ -105,7 +108,7 @@ func (t *task) alterResource(r *message.AlterResource, replace bool) message.Pro
 			t.emptyTiers(topic, func(tier *logview.Tier) bool { return !tier.HasRecords() })
 		}
 	}
-	t.collectConfigChanges(r.Resource, own, next)
+	t.collect(configChanges(r.Resource, own, next)...)
 	return message.Problem{}
 }
 
@@ -118,7 +121,7 @@ func (t *task) checkCombined(r *message.AlterResource, next image.Overrides) err
 	switch r.Kind {
 	case message.ResourceGroup:
 		return errors.Join(l.CheckGroup(next),
-			l.CheckQueue(t.image().Config(r.Kind, r.Name), next, int(t.image().Level())),
+			l.CheckQueue(t.image().Config(r.Kind, r.Name), next),
 			checkDeadLetterTopic(changed[setting.DeadLetterTopic], l.Text(setting.DeadLetterPrefix)))
 	case message.ResourceTopic:
 		own, partitions := t.image().Config(r.Kind, r.Name), len(t.image().Topic(r.Name).Partitions)
@@ -234,6 +237,9 @@ func (t *task) checkBrokerName(name string) message.Problem {
 
 // alterValue returns the new value of one override, nil if it is removed.
 func (t *task) alterValue(scope setting.Scope, r message.Resource, own image.Overrides, op message.ConfigOp) (*string, error) {
+	if scope == setting.OfGroup && op.Name == setting.Edition {
+		return nil, setting.RefuseEdition()
+	}
 	if setting.Op(op.Op) == setting.Delete {
 		return nil, nil
 	}
@@ -311,16 +317,17 @@ func (t *task) effectiveValue(s *setting.Setting, r message.Resource, own image.
 	return ""
 }
 
-// collectConfigChanges collects the records that turn one set of overrides into another.
-func (t *task) collectConfigChanges(r message.Resource, from, to image.Overrides) {
+// configChanges returns the records that turn one set of overrides into another.
+func configChanges(r message.Resource, from, to image.Overrides) (records []message.MetadataRecord) {
 	for name := range from.All() {
 		if _, stays := to[name]; !stays {
-			t.collect(&message.ConfigRecord{Resource: r, Key: name})
+			records = append(records, &message.ConfigRecord{Resource: r, Key: name})
 		}
 	}
 	for name, value := range to.All() {
 		if was, had := from[name]; !had || was != value {
-			t.collect(&message.ConfigRecord{Resource: r, Key: name, Value: &value})
+			records = append(records, &message.ConfigRecord{Resource: r, Key: name, Value: &value})
 		}
 	}
+	return records
 }

@@ -22,7 +22,7 @@ func large(replication int16) (*StateMachine, *image.Image) {
 	}
 	tip = brain.Bootstrap(tip, 1).Image
 	for n := range message.NodeID(replication) {
-		ask(&message.RegisterBroker{Node: n + 1, Incarnation: message.TopicID{1}})
+		ask(&message.RegisterBroker{Node: n + 1, Incarnation: message.TopicID{1}, Endpoints: thisRelease})
 	}
 	for i := range 50 {
 		ask(&message.CreateTopics{Topics: []message.NewTopic{{Name: fmt.Sprint("topic-", i), Partitions: 100, ReplicationFactor: replication}}})
@@ -45,6 +45,7 @@ func BenchmarkRestartAlone(b *testing.B) {
 	brain, tip := large(1)
 	b.ReportAllocs()
 	for b.Loop() {
-		brain.Decide(tip, tip.Index+1, &message.RegisterBroker{Node: 1, Incarnation: message.TopicID{2}})
+		brain.Decide(tip, tip.Index+1, &message.RegisterBroker{Node: 1, Incarnation: message.TopicID{2},
+			Endpoints: thisRelease})
 	}
 }

@@ -72,7 +72,7 @@ func (t *task) addPartitions(m *message.NewPartitions, room *int) message.Proble
 	if p.Code != message.OK {
 		return p
 	}
-	chosen := t.placementOfNew(len(m.Assignment) > 0)
+	chosen := placementOfNew(len(m.Assignment) > 0)
 	for i, replicas := range placed {
 		partition := t.newPartition(topic.PartitionID(have+int32(i)), replicas)
 		partition.Placement = chosen

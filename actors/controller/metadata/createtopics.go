@@ -68,7 +68,7 @@ func (t *task) createTopic(n *message.NewTopic, r *message.TopicCreated, room *i
 	r.Partitions = int32(len(placed))
 	r.ReplicationFactor = int16(len(placed[0]))
 	t.collect(&message.TopicRecord{Name: n.Name, ID: r.ID, Internal: isInternalTopic(n.Name)})
-	chosen := t.placementOfNew(len(n.Assignment) > 0)
+	chosen := placementOfNew(len(n.Assignment) > 0)
 	for i, replicas := range placed {
 		partition := t.newPartition(message.PartitionID{Topic: r.ID, Index: int32(i)}, replicas)
 		partition.Placement = chosen

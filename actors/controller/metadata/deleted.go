@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
@@ -16,7 +17,7 @@ const formerNamesMax = 16
 // An unfinished restore and a mirror's copy cannot continue later, and the registry has one topic.
 func deletionRecords(t *task, topic *image.Topic, m *message.DeleteTopics) []message.MetadataRecord {
 	cannotReturn := topic.Restoring || topic.IsMirrored() || protocol.StateOf(topic.Name) != ""
-	if m.Purge != message.NoPurge || cannotReturn || t.image().DeletedRetention(t.layers()) == 0 {
+	if m.Purge != message.NoPurge || cannotReturn || t.layers().Millis(setting.DeletedTopicRetention) == 0 {
 		return []message.MetadataRecord{&message.TopicRemoved{ID: topic.ID}}
 	}
 	hasSameName := func(d message.Deletion) bool { return d.Name == topic.Name }
@@ -27,8 +28,7 @@ func deletionRecords(t *task, topic *image.Topic, m *message.DeleteTopics) []mes
 	records := []message.MetadataRecord{
 		&message.TopicNameRecord{ID: topic.ID, Name: topic.Alias(topic.Name), Deletions: all}}
 	// A topic that somebody has undeleted has shown its worth.
-	isShortLived := len(topic.Deletions) == 0 && t.IsYoung != nil && t.IsYoung(topic.ID, t.Now)
-	if isShortLived && t.image().Level() >= message.Level7 {
+	if len(topic.Deletions) == 0 && t.IsYoung != nil && t.IsYoung(topic.ID, t.Now) {
 		records = append(records, &message.ShortLivedRecord{ID: topic.ID})
 	}
 	return records
@@ -52,7 +52,7 @@ func (m *AgeDeleted) decide(t *task) {
 	records := []message.MetadataRecord{
 		&message.DeletionClockRecord{Millis: t.image().DeletionClock() + m.By.Milliseconds()}}
 	// This step does not count yet, because a topic was deleted for only a part of its first.
-	retention := t.image().DeletedRetention(t.layers())
+	retention := t.layers().Millis(setting.DeletedTopicRetention)
 	for topic := range t.image().DeletedTopics() {
 		if t.image().DeletedFor(topic) < retention {
 			break

@@ -25,10 +25,11 @@ func (t *task) updateFeatures(m *message.UpdateFeatures) *message.Results {
 		p := t.updateFeature(u)
 		answer.Problems[i] = p
 		refused = refused || p.Code != message.OK
-		if u.Name == message.LevelFeature {
-			records = append(records, t.recordsOfLevel(message.Level(u.Level))...)
-		}
-		if t.image().Feature(u.Name) != u.Level {
+		switch {
+		case p.Code != message.OK, t.image().Feature(u.Name) == u.Level:
+		case u.Name == message.LevelFeature:
+			records = append(records, riseRecords(t.image(), message.Level(u.Level))...)
+		default:
 			records = append(records, &message.FeatureRecord{Name: u.Name, Level: u.Level, Gone: u.Level == 0})
 		}
 	}
@@ -65,9 +66,7 @@ func (t *task) updateFeature(u message.FeatureUpdate) message.Problem {
 		return why("Refusing to perform the requested downgrade because it might delete metadata information.")
 	case u.Level != now && u.Name == message.KRaftVersionFeature:
 		return why("The metadata quorum's voters are set when it is founded: there is nothing to upgrade.")
-	case u.Level > now && known[at].Needs > t.image().RecordedLevel():
-		return why("It needs level %d of %s.", known[at].Needs, message.LevelFeature)
-	case u.Name == message.LevelFeature:
+	case u.Name == message.LevelFeature && u.Level != now:
 		if cause := t.checkLevelUpdate(message.Level(u.Level)); cause != "" {
 			return why("%s", cause)
 		}

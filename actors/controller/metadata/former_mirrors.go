@@ -11,7 +11,7 @@ import (
 // rememberMirror returns the records that keep what a failback needs of a mirror that is deleted.
 // At most mirrorsMax are kept.
 func rememberMirror(img *image.Image, m *image.Mirror) (records []message.MetadataRecord) {
-	if m == nil || !m.HasCuts || img.Level() < message.Level5 {
+	if m == nil || !m.HasCuts {
 		return nil
 	}
 	options, _ := json.Marshal(protocol.MirrorOptions(m.Definition)) // they were decoded from JSON

@@ -14,11 +14,6 @@ import (
 // settings. So whatever a change takes from a stream's config.Contents goes into its nats.history,
 // in the same entry of the metadata log. Only a change of that setting makes the contents smaller.
 
-// keepsHistory reports whether all nodes know nats.history.
-func (t *task) keepsHistory() bool {
-	return t.image().Level() >= message.SettingLevel(setting.NATSHistory)
-}
-
 // contentsOf returns the contents of a topic if it had these overrides.
 func (t *task) contentsOf(topic string, own image.Overrides) config.Contents {
 	return config.NewHolder(own).WithCopies(func(origin string) *config.Holder {
@@ -33,7 +28,7 @@ func (t *task) contentsOf(topic string, own image.Overrides) config.Contents {
 // It collects the records that do the same for its copies.
 func (t *task) keepHistory(topic string, own, next image.Overrides) image.Overrides {
 	history := next[setting.NATSHistory]
-	if !config.IsStream(own) && own[setting.NATSHistory] == "" || !t.keepsHistory() {
+	if !config.IsStream(own) && own[setting.NATSHistory] == "" {
 		return next
 	}
 	if !config.IsStream(next) || history != own[setting.NATSHistory] {
@@ -52,7 +47,7 @@ func (t *task) keepHistory(topic string, own, next image.Overrides) image.Overri
 // historyOfCopies returns the records with which the streams that copy a topic keep its contents.
 func (t *task) historyOfCopies(topic string) (records []message.MetadataRecord) {
 	own := t.image().Config(message.ResourceTopic, topic)
-	if !config.IsStream(own) || !t.keepsHistory() {
+	if !config.IsStream(own) {
 		return nil
 	}
 	contents, name := t.contentsOf(topic, own), config.StreamName(topic, 0, 1)

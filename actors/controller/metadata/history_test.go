@@ -12,9 +12,9 @@ import (
 // streamCluster has one node, and takes settings as NAME=VALUE, or NAME to unset one.
 type streamCluster struct{ *mixedCluster }
 
-func newStreamCluster(t *testing.T, hold message.Level) streamCluster {
+func newStreamCluster(t *testing.T) streamCluster {
 	c := streamCluster{newMixedCluster(t, 1)}
-	c.start(1, hold)
+	c.start(1, 0)
 	c.ask(&Unfence{Node: 1, Epoch: c.image.Broker(1).Epoch})
 	return c
 }
@@ -54,7 +54,7 @@ const (
 )
 
 func TestHistoryHasWhatAStreamLoses(t *testing.T) {
-	c := newStreamCluster(t, 0)
+	c := newStreamCluster(t)
 	c.set("pay", ownStream, "nats.subjects=pay.a")
 	c.set("pay", "nats.subjects=pay.*", "retention.ms=5")
 	c.wantHistory("pay", "")
@@ -83,7 +83,7 @@ func TestHistoryOfCopiesOutlastsTheirOrigin(t *testing.T) {
 		{func(c streamCluster) { c.set("pay", setting.NATSHistory) }, "pay.>,pay.eu"},
 		{func(c streamCluster) { c.set("copy", ownStream) }, "pay.>,pay.eu,t.>,pay.> t.>"},
 	} {
-		c := newStreamCluster(t, 0)
+		c := newStreamCluster(t)
 		c.set("copy", copyOfPay)
 		c.set("pay", ownStream, "nats.subjects=pay.>")
 		c.set("pay", "nats.subjects=pay.eu")
@@ -94,19 +94,9 @@ func TestHistoryOfCopiesOutlastsTheirOrigin(t *testing.T) {
 }
 
 func TestHistoryIsBounded(t *testing.T) {
-	c := newStreamCluster(t, 0)
+	c := newStreamCluster(t)
 	for i := range 11 {
 		c.set("pay", ownStream, fmt.Sprintf("nats.subjects=pay.%01000d", i))
 	}
 	c.wantHistory("pay", "pay.>")
-}
-
-func TestNoHistoryWhileOlderNodesMayReturn(t *testing.T) {
-	c := newStreamCluster(t, message.Level2)
-	c.set("copy", copyOfPay)
-	c.set("pay", ownStream, "nats.subjects=pay.a")
-	c.set("pay", "nats.subjects=pay.b")
-	c.wantHistory("pay", "")
-	c.remove("pay")
-	c.wantHistory("copy", "")
 }

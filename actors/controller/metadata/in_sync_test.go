@@ -31,8 +31,6 @@ func TestDefaultsOfANewCluster(t *testing.T) {
 	}{
 		"three nodes":           {three, "", 3, 2},
 		"two nodes":             {three[:3], "", 1, 1},
-		"an upgraded cluster":   {three[1:], "", 1, 1},
-		"three replicas there":  {three[1:], "replication=3", 3, 1},
 		"two replicas":          {three, "replication=2", 2, 1},
 		"one replica":           {three, "replication=1", 1, 1},
 		"the topic's setting":   {three, "replication=2 min.insync.replicas=2", 2, 2},

@@ -7,10 +7,12 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
-// RaiseLevel raises the feature level as far as all nodes have it and none holds it. It has no
-// answer.
+// RaiseLevel raises the feature level to the floor, and then as far as all nodes have it and none
+// holds it. It has no answer.
 type RaiseLevel struct{}
 
+// raiseLevel does not wait for absent nodes below the floor, since no node serves there. Only a
+// majority of nodes with this release elects a leader on such metadata: see package floor.
 func (t *task) raiseLevel() {
 	level := t.commonLevel()
 	for b := range t.image().Brokers() {
@@ -18,21 +20,10 @@ func (t *task) raiseLevel() {
 			level = min(level, b.Release.Hold)
 		}
 	}
+	level = max(level, t.floor())
 	if level > t.image().RecordedLevel() {
-		rise := &message.FeatureRecord{Name: message.LevelFeature, Level: int16(level)}
-		t.apply(append(t.recordsOfLevel(level), rise)...)
+		t.apply(riseRecords(t.image(), level)...)
 	}
-}
-
-// recordsOfLevel returns the records that precede a rise to a level: they enable its features, and
-// keep the editions of queues.
-func (t *task) recordsOfLevel(level message.Level) (records []message.MetadataRecord) {
-	for _, f := range message.SupportedFeatures() {
-		if f.Needs > t.image().RecordedLevel() && f.Needs <= level {
-			records = append(records, &message.FeatureRecord{Name: f.Name, Level: f.Default})
-		}
-	}
-	return append(records, editionRecords(t.image(), level)...)
 }
 
 // commonLevel returns the highest level that every node is known to have; 0 if one is not known. A
@@ -44,7 +35,7 @@ func (t *task) commonLevel() message.Level {
 	}
 	level := message.NewestLevel
 	for b := range img.Brokers() {
-		level = min(level, img.KnownLevelOf(b))
+		level = min(level, b.Release.Level)
 	}
 	return level
 }
@@ -77,17 +68,11 @@ func (t *task) checkLevelUpdate(level message.Level) string {
 	return ""
 }
 
-// admitBroker registers a node unless its release is too old for the recorded level. While a probe
-// has yet to show that, the answer is NotController, and the node's controller asks again.
+// admitBroker registers a node unless its release is too old for the level.
 func (t *task) admitBroker(m *message.RegisterBroker) *message.BrokerRegistered {
-	need := t.image().RecordedLevel()
-	release := message.ReleaseOf(m.Endpoints)
-	has := t.image().KnownLevelOf(&image.Broker{Incarnation: m.Incarnation, Release: release})
-	switch {
-	case need == message.Level1 || has >= need:
+	need := max(t.image().RecordedLevel(), t.floor())
+	if message.ReleaseOf(m.Endpoints).Level >= need {
 		return t.registerBroker(m)
-	case has == 0 && need == message.Level2:
-		return &message.BrokerRegistered{Problem: message.Problem{Code: message.NotController}}
 	}
 	return &message.BrokerRegistered{Problem: refuse(message.UnsupportedVersion,
 		"the cluster is at feature level %d, and the release on node %d is too old for that: "+
@@ -99,27 +84,21 @@ func (t *task) admitBroker(m *message.RegisterBroker) *message.BrokerRegistered 
 func (t *task) requireRecords(records []message.MetadataRecord) message.Problem {
 	for _, r := range records {
 		level := message.RecordLevel(r)
-		// recordUnclean decides on the level of a partition's record.
-		if _, partition := r.(*message.PartitionRecord); partition || level == message.Level1 {
+		if level <= t.image().Level() {
 			continue
 		}
 		what := "The change"
 		if c, ok := r.(*message.ConfigRecord); ok {
 			what = "The setting " + c.Key
 		}
-		if p := t.image().Require(level, what); p.Code != message.OK {
-			return p
-		}
+		return t.image().Require(level, what)
 	}
 	return message.Problem{}
 }
 
 // RefuseForwarding returns the refusal of a request that needs a level which is not in force; nil
-// for any other. A leader below Level3 would accept it, or could not read it.
+// for any other. A leader of the previous release would accept it, or could not read it.
 func RefuseForwarding(img *image.Image, msg any) any {
-	if _, registers := msg.(*message.RegisterBroker); registers { // its node has checked the level
-		return nil
-	}
 	request, crosses := msg.(message.WireMessage)
 	if b := img.Broker(img.Leader); !crosses || b == nil || b.Release.Level >= message.NewestLevel {
 		return nil
@@ -141,7 +120,7 @@ func refuseAboveLevel(img *image.Image, request message.WireMessage) any {
 	return nil
 }
 
-// settingsIn returns the settings to which a request gives a value. The level can depend on it.
+// settingsIn returns the settings to which a request gives a value.
 func settingsIn(request message.WireMessage) (given []*message.ConfigRecord) {
 	switch m := request.(type) {
 	case *message.CreateTopics:

@@ -19,6 +19,7 @@
 package metadata
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"reflect"
@@ -51,6 +52,9 @@ type StateMachine struct {
 	Runs func(message.NodeID) bool
 	// IsYoung reports whether a topic was created only minutes before a time; nil: none was.
 	IsYoung func(message.TopicID, time.Time) bool
+	// Floor is the lowest feature level at which this node serves; 0: message.FloorLevel. The
+	// simulator lowers it for the nodes that stand for an old release.
+	Floor message.Level
 	// Now is the time of the decision.
 	Now time.Time
 }
@@ -123,20 +127,22 @@ func (t *task) effects() Effects {
 	return d
 }
 
-// Bootstrap returns the records of a new cluster: its id and the feature levels of a fresh Kafka
-// (S141).
+// Bootstrap returns the records of a new cluster: its id, the feature levels of a fresh Kafka
+// (S141), and the floor. The level rises when the founders have registered.
 func (b *StateMachine) Bootstrap(proposed *image.Image, index int64) Effects {
 	t := &task{StateMachine: b, draft: proposed.Draft(), index: index}
 	id := b.newUUID()
 	t.apply(&message.ClusterRecord{ID: base64.RawURLEncoding.EncodeToString(id[:])})
 	for _, f := range message.SupportedFeatures() {
-		if f.Name != message.LevelFeature && f.Needs == 0 {
+		if f.Name != message.LevelFeature {
 			t.apply(&message.FeatureRecord{Name: f.Name, Level: f.Default})
 		}
 	}
-	t.apply(&message.FeatureRecord{Name: message.DefaultsFeature, Level: message.Defaults07})
+	t.apply(riseRecords(t.image(), b.floor())...)
 	return t.effects()
 }
+
+func (b *StateMachine) floor() message.Level { return cmp.Or(b.Floor, message.FloorLevel) }
 
 // task is one request that is being decided. The draft has what the request has decided so far, so
 // that its later items see its earlier ones.

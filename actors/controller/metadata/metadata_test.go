@@ -323,7 +323,7 @@ func registration(line string) *message.RegisterBroker {
 	m := &message.RegisterBroker{Node: message.NodeID(number(f[0])), Incarnation: message.TopicID{1}}
 	args := pairs(f[1:])
 	m.Rack = args["rack"]
-	m.Endpoints = []message.Endpoint{message.Release{Level: message.NewestLevel}.Endpoint()}
+	m.Endpoints = thisRelease
 	if v, ok := args["directory"]; ok {
 		m.DirectoryID[0] = byte(number(v))
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
-func mirrorClusterAt(t *testing.T, hold message.Level) mirrorCluster {
-	c, m := mirrorCluster{newStreamCluster(t, hold)}, firstVersion("m")
+func newCutMirrorCluster(t *testing.T) mirrorCluster {
+	c, m := mirrorCluster{newStreamCluster(t)}, firstVersion("m")
 	m.HasCuts = true
 	m.Definition = `{"source":{"sasl.jaas.config":"secret"},"topics":["t*"]}`
 	c.decide(message.OK, &message.SetMirror{Mirror: m})
@@ -27,8 +27,7 @@ func TestATierIsRewoundOnlyFromTheVersionThatWasSetAside(t *testing.T) {
 		change.Tails = []message.MirrorTail{{AsideFrom: 9, Tier: tier}}
 		c.alter(want, change)
 	}
-	c, rest := mirrorClusterAt(t, 0), logview.Tier{Version: 1, End: 4}
-	rejoin(mirrorClusterAt(t, message.Level4), message.PolicyViolation, rest)
+	c, rest := newCutMirrorCluster(t), logview.Tier{Version: 1, End: 4}
 	rejoin(c, message.InvalidUpdateVersion, logview.Tier{End: 4})
 	rejoin(c, message.InvalidRequest, logview.Tier{Version: 1, End: 5})
 	rejoin(c, message.OK, rest)
@@ -39,19 +38,15 @@ func TestATierIsRewoundOnlyFromTheVersionThatWasSetAside(t *testing.T) {
 
 func TestADeletedMirrorLeavesItsFiltersAndNoSecret(t *testing.T) {
 	id := message.TopicID{7}
-	for hold, want := range map[message.Level][]message.FormerMirror{
-		message.Level4: nil,
-		0: {{Name: "m", SourceCluster: "source", Options: `{"source":null,"topics":["t*"]}`,
-			Topics: []message.FormerCopy{{ID: id, SourceID: id}}}},
-	} {
-		c := mirrorClusterAt(t, hold)
-		c.alter(message.OK, c.change(message.MirrorCreate, "t", 0))
-		c.alter(message.OK, c.change(message.MirrorPromote, "t", 0))
-		c.update(message.OK, func(q *message.SetMirror) { q.Remove = true })
-		snapshot, _, err := image.Empty().Apply(1, c.image.Records()...)
-		if err != nil || !reflect.DeepEqual(snapshot.FormerMirrors(), want) {
-			t.Errorf("held at %d, %+v remains: %v", hold, snapshot.FormerMirrors(), err)
-		}
+	want := []message.FormerMirror{{Name: "m", SourceCluster: "source", Options: `{"source":null,"topics":["t*"]}`,
+		Topics: []message.FormerCopy{{ID: id, SourceID: id}}}}
+	c := newCutMirrorCluster(t)
+	c.alter(message.OK, c.change(message.MirrorCreate, "t", 0))
+	c.alter(message.OK, c.change(message.MirrorPromote, "t", 0))
+	c.update(message.OK, func(q *message.SetMirror) { q.Remove = true })
+	snapshot, _, err := image.Empty().Apply(1, c.image.Records()...)
+	if err != nil || !reflect.DeepEqual(snapshot.FormerMirrors(), want) {
+		t.Errorf("%+v remains: %v", snapshot.FormerMirrors(), err)
 	}
 }
 

@@ -60,12 +60,7 @@ func (t mirroredTopic) decide() message.Problem {
 	switch t.Op {
 	case message.MirrorCreate:
 		return t.create()
-	case message.MirrorAdopt:
-		return t.adopt()
-	case message.MirrorRejoin:
-		if p := t.image().Require(message.Level5, "This failback"); p.Code != message.OK {
-			return p
-		}
+	case message.MirrorAdopt, message.MirrorRejoin:
 		return t.adopt()
 	}
 	next := *t.topic.Mirror
@@ -156,7 +151,7 @@ func (t mirroredTopic) create() message.Problem {
 	t.collect(&message.TopicRecord{Name: t.Name, ID: id}, &message.MirroredTopicRecord{Topic: id, MirroredTopic: message.MirroredTopic{
 		Mirror: t.mirror.Name, SourceID: t.SourceID, Settings: t.Settings, CompleteMillis: t.Now.UnixMilli(), CaughtUp: isEmpty}})
 	t.collectNewPartitions(id, 0, placed)
-	t.collectConfigChanges(message.Resource{Kind: message.ResourceTopic, Name: t.Name}, nil, own)
+	t.collect(configChanges(message.Resource{Kind: message.ResourceTopic, Name: t.Name}, nil, own)...)
 	return message.Problem{}
 }
 
@@ -263,7 +258,7 @@ func (t mirroredTopic) changeSettings(from, to image.Overrides) message.Problem 
 	for name, value := range next.All() {
 		entries = append(entries, message.ConfigEntry{Name: name, Value: &value})
 	}
-	t.collectConfigChanges(message.Resource{Kind: message.ResourceTopic, Name: t.Name}, own, next)
+	t.collect(configChanges(message.Resource{Kind: message.ResourceTopic, Name: t.Name}, own, next)...)
 	return t.checkNewSettings(t.Name, entries, len(t.topic.Partitions))
 }
 

@@ -20,7 +20,7 @@ func firstVersion(name string) message.Mirror {
 }
 
 func newMirrorCluster(t *testing.T, hasCuts bool) mirrorCluster {
-	c, m := mirrorCluster{newStreamCluster(t, 0)}, firstVersion("m")
+	c, m := mirrorCluster{newStreamCluster(t)}, firstVersion("m")
 	m.HasCuts = hasCuts
 	c.decide(message.OK, &message.SetMirror{Mirror: m})
 	return c
@@ -108,11 +108,6 @@ func TestWhichChangesOfAMirrorAreRefused(t *testing.T) {
 	}
 	c.decide(message.PolicyViolation, &message.SetMirror{Mirror: firstVersion("last")})
 	c.update(message.OK, func(*message.SetMirror) {})
-}
-
-func TestAMirrorNeedsItsLevel(t *testing.T) {
-	c := newStreamCluster(t, message.Level3)
-	c.want(c.ask(&message.SetMirror{Mirror: firstVersion("m")}).(*message.Results).Problems[0], "needs feature level 4")
 }
 
 func TestDeletingAMirrorKeepsWhatIsPromoted(t *testing.T) {

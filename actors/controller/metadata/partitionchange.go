@@ -143,9 +143,7 @@ func (r *partitionChange) complete() bool {
 
 // recordUnclean records that the partition may lack acknowledged records from this leader epoch on.
 func (t *task) recordUnclean(p *message.PartitionRecord) {
-	if t.image().RecordsUncleanElections() {
-		p.Unclean = p.Unclean.With(message.UncleanElection{LeaderEpoch: p.LeaderEpoch, Millis: t.Now.UnixMilli()})
-	}
+	p.Unclean = p.Unclean.With(message.UncleanElection{LeaderEpoch: p.LeaderEpoch, Millis: t.Now.UnixMilli()})
 }
 
 // completeReassignment ends a reassignment when all added replicas are in sync (KIP-455), unless
@@ -208,14 +206,10 @@ func (r *partitionChange) uncleanCandidate() message.NodeID {
 	return r.firstElectable(except(p.LastKnownELR, r.lostDisk), except(p.Replicas, r.lostDisk), p.Replicas)
 }
 
-// updateEmptied keeps the emptied replicas that are still assigned and not in sync, if all nodes
-// can read them.
+// updateEmptied keeps the emptied replicas that are still assigned and not in sync.
 func (r *partitionChange) updateEmptied() {
 	p := r.next
 	p.Emptied = except(intersect(p.Emptied, p.Replicas), p.ISR...)
-	if r.image().RecordedLevel() < message.Level3 {
-		p.Emptied = nil
-	}
 }
 
 // firstElectable returns the first replica, by preferred rack and then in the order of the

@@ -148,7 +148,8 @@ func (c *cluster) register(n message.NodeID, empty bool) {
 		c.directories[n] = message.TopicID{c.directories[n][0] + 1}
 	}
 	c.incarnation++
-	c.ask(&message.RegisterBroker{Node: n, Incarnation: message.TopicID{c.incarnation}, DirectoryID: c.directories[n]})
+	c.ask(&message.RegisterBroker{Node: n, Incarnation: message.TopicID{c.incarnation}, DirectoryID: c.directories[n],
+		Endpoints: thisRelease})
 }
 
 // commit commits records where enough replicas are in sync. All other replicas lack them from then

@@ -13,9 +13,9 @@ import (
 // refusal with a text, or none if that is empty.
 type guardedCluster struct{ *mixedCluster }
 
-func newGuardedCluster(t *testing.T, hold message.Level) guardedCluster {
+func newGuardedCluster(t *testing.T) guardedCluster {
 	c := guardedCluster{newMixedCluster(t, 1)}
-	c.start(1, hold)
+	c.start(1, 0)
 	c.ask(&Unfence{1, c.image.Broker(1).Epoch})
 	return c
 }
@@ -55,7 +55,7 @@ func (c guardedCluster) store(topic, name string, value *string) {
 func TestStateTopicsAreNeitherDeletedNorExpired(t *testing.T) {
 	for _, name := range []string{message.OffsetsTopic, message.TransactionStateTopic, message.ShareStateTopic,
 		message.StreamStateTopic, message.SchemasTopic} {
-		c, why := newGuardedCluster(t, message.Level4), name+" is the cluster's own topic"
+		c, why := newGuardedCluster(t), name+" is the cluster's own topic"
 		for _, bad := range []string{"cleanup.policy=delete", "cleanup.policy=compact,delete", "nats.subjects=a.>"} {
 			c.create(name+" "+bad, why)
 		}
@@ -81,7 +81,7 @@ func TestStateTopicsAreNeitherDeletedNorExpired(t *testing.T) {
 
 func TestBadSettingsOfAStateTopicCanOnlyImprove(t *testing.T) {
 	const topic, why = "topic/__consumer_offsets ", "own topic"
-	c := newGuardedCluster(t, 0)
+	c := newGuardedCluster(t)
 	c.create(message.OffsetsTopic, "")
 	c.store(message.OffsetsTopic, "cleanup.policy", nil)
 	c.store(message.OffsetsTopic, "nats.subjects", new("a.>"))
@@ -100,9 +100,7 @@ func TestBadSettingsOfAStateTopicCanOnlyImprove(t *testing.T) {
 
 func TestDeletionProtectionHoldsUntilItIsNamed(t *testing.T) {
 	const why = "t has deletion.protection=true"
-	c := newGuardedCluster(t, message.Level4)
-	c.create("t deletion.protection=true", "level 5")
-	c.want(c.setLevel(message.Level5), "")
+	c := newGuardedCluster(t)
 	c.create("t deletion.protection=TRUE", "")
 	c.alter("topic/t set:retention.ms=5000 replace", "")
 	c.delete(message.TopicRef{Name: "t"}, why)
@@ -115,7 +113,7 @@ func TestDeletionProtectionHoldsUntilItIsNamed(t *testing.T) {
 }
 
 func TestShortenedRetention(t *testing.T) {
-	c := newGuardedCluster(t, 0)
+	c := newGuardedCluster(t)
 	for _, topic := range []string{"a", "b", "kept retention.ms=-1", message.OffsetsTopic} {
 		c.create(topic, "")
 	}
@@ -140,7 +138,7 @@ func TestStateTopicsStayWritable(t *testing.T) {
 		for limit, inherited := range map[string]string{
 			"max.message.bytes": "message.max.bytes", "segment.bytes": "log.segment.bytes",
 		} {
-			c, set := newGuardedCluster(t, 0), "topic/"+name+" set:"+limit
+			c, set := newGuardedCluster(t), "topic/"+name+" set:"+limit
 			c.create(name+" "+limit+"=20", why)
 			c.create(name, "")
 			c.alter(set+"=20", why)

@@ -3,7 +3,6 @@ package metadata
 import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/setting"
 )
 
 // queueRecords returns the records that replace the topics of a share group.
@@ -19,22 +18,6 @@ func queueRecords(img *image.Image, m *message.SetQueueTopics) (records []messag
 	for name := range had.All() {
 		if !stays[name] {
 			records = append(records, &message.ConfigRecord{Resource: of, Key: name})
-		}
-	}
-	return records
-}
-
-// editionRecords returns the records with which queues keep their editions at a higher level.
-// Level5 cannot store any, so it gives all queues the defaults of its release.
-func editionRecords(img *image.Image, level message.Level) (records []message.MetadataRecord) {
-	if level < message.SettingLevel(setting.Edition) {
-		return nil
-	}
-	for group, own := range img.Configured(message.ResourceGroup) {
-		edition := setting.KeepEdition(own, int(img.RecordedLevel()), int(level))[setting.Edition]
-		if edition != own[setting.Edition] {
-			of := message.Resource{Kind: message.ResourceGroup, Name: group}
-			records = append(records, &message.ConfigRecord{Resource: of, Key: setting.Edition, Value: &edition})
 		}
 	}
 	return records

@@ -70,8 +70,8 @@ func placementAtRest(p message.Placement) message.Placement {
 }
 
 // placementOfNew returns the placement of a new partition.
-func (t *task) placementOfNew(isAssigned bool) message.Placement {
-	if isAssigned && t.image().Level() >= message.Level4 {
+func placementOfNew(isAssigned bool) message.Placement {
+	if isAssigned {
 		return message.PlacedExplicitly
 	}
 	return message.PlacedByPolicy

@@ -56,9 +56,6 @@ type RepairProgress struct {
 func (r *RepairRacks) step(t *task) *RepairProgress {
 	img, progress := t.image(), &RepairProgress{}
 	r.nodes.observe(img)
-	if img.Level() < message.Level4 {
-		return progress
-	}
 	if !r.hasBegun {
 		r.hasBegun = true
 		r.adoptMoves(img)

@@ -21,14 +21,13 @@ type repairedCluster struct {
 	machine *StateMachine
 	image   *image.Image
 	repair  RepairRacks
-	hold    message.Level
 	// started and cancelled are the sums of all steps.
 	started, cancelled int
 }
 
 // newRepairedCluster has a node for each letter, in that rack. "-" stands for none.
-func newRepairedCluster(t rapid.TB, racks string, hold message.Level) *repairedCluster {
-	c := &repairedCluster{t: t, machine: newPlay().brain, hold: hold}
+func newRepairedCluster(t rapid.TB, racks string) *repairedCluster {
+	c := &repairedCluster{t: t, machine: newPlay().brain}
 	c.image = c.machine.Bootstrap(image.Empty(), 1).Image
 	c.join(racks)
 	return c
@@ -56,8 +55,7 @@ func (c *repairedCluster) join(racks string) {
 }
 
 func (c *repairedCluster) register(n message.NodeID, rack string) {
-	release := message.Release{Version: "new", Level: message.NewestLevel, Hold: c.hold}
-	c.ask(&message.RegisterBroker{Node: n, Rack: rack, Incarnation: message.TopicID{byte(n)}, Endpoints: []message.Endpoint{release.Endpoint()}})
+	c.ask(&message.RegisterBroker{Node: n, Rack: rack, Incarnation: message.TopicID{byte(n)}, Endpoints: thisRelease})
 }
 
 func (c *repairedCluster) fence(n message.NodeID) { c.ask(&Fence{n, c.image.Broker(n).Epoch}) }
@@ -128,14 +126,14 @@ func (c *repairedCluster) counts() []int {
 
 // crowded returns a cluster with the partition t/0 in two racks, and node 4 in a third.
 func crowded(t *testing.T) *repairedCluster {
-	c := newRepairedCluster(t, "aab", 0)
+	c := newRepairedCluster(t, "aab")
 	c.create(message.NewTopic{Name: "t", Partitions: 1, ReplicationFactor: 3})
 	c.join("c")
 	return c
 }
 
 func TestRepairSpreadsAClusterThatBeganInOneRack(t *testing.T) {
-	c := newRepairedCluster(t, "aaa", 0)
+	c := newRepairedCluster(t, "aaa")
 	c.create(message.NewTopic{Name: "t", Partitions: 60, ReplicationFactor: 3})
 	before := c.image.Topic("t")
 	for _, rack := range []string{"b", "c", "b", "c"} {
@@ -154,7 +152,7 @@ func TestRepairSpreadsAClusterThatBeganInOneRack(t *testing.T) {
 }
 
 func TestRepairWaitsForAllNodesOfARackThatReturns(t *testing.T) {
-	c := newRepairedCluster(t, "abcabc", 0)
+	c := newRepairedCluster(t, "abcabc")
 	c.fence(3)
 	c.fence(6)
 	c.create(message.NewTopic{Name: "t", Partitions: 12, ReplicationFactor: 3})
@@ -169,7 +167,7 @@ func TestRepairWaitsForAllNodesOfARackThatReturns(t *testing.T) {
 }
 
 func TestRepairWaitsWhileNodesGetTheirRacks(t *testing.T) {
-	c := newRepairedCluster(t, "------", 0)
+	c := newRepairedCluster(t, "------")
 	c.create(message.NewTopic{Name: "t", Partitions: 12, ReplicationFactor: 3})
 	for i, rack := range "aabbcc" {
 		c.run([]int{1000, 1000, 1000, 1000, rolloutSeconds - 1, rolloutSeconds - 1}[i])
@@ -209,16 +207,6 @@ func TestRepairLeavesAlone(t *testing.T) {
 				t.Errorf("the partition is %+v", *c.first())
 			}
 		})
-	}
-}
-
-func TestNothingIsMarkedOrRepairedBelowLevel4(t *testing.T) {
-	c := newRepairedCluster(t, "aabc", message.Level3)
-	c.create(message.NewTopic{Name: "t", Partitions: -1, ReplicationFactor: -1, Assignment: []message.Assignment{{Replicas: []message.NodeID{1, 2, 3}}}})
-	c.run(2 * settleSeconds)
-	release := &message.ReassignPartitions{Placement: message.ReleasePlacement, Partitions: make([]message.Reassignment, 1)}
-	if p := c.ask(release).(*message.Results).Problems[0]; c.started > 0 || c.first().Placement.IsExplicit() || p.Code != message.PolicyViolation {
-		t.Errorf("the partition is %+v, and a release gets %v", *c.first(), p)
 	}
 }
 
@@ -271,7 +259,7 @@ func TestRepairKeepsANewReplicaThatIsInSync(t *testing.T) {
 
 func TestRepairIsBounded(t *testing.T) {
 	for racks, want := range map[string]int{"c": nodeRepairsMax, strings.Repeat("c", 12): repairsMax} {
-		c := newRepairedCluster(t, "aab", 0)
+		c := newRepairedCluster(t, "aab")
 		c.create(message.NewTopic{Name: "t", Partitions: 3000, ReplicationFactor: 3})
 		c.join(racks)
 		c.wait(2 * rescanSeconds)
@@ -338,7 +326,7 @@ func TestExplicitPlacements(t *testing.T) {
 func TestRepairSettles(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		anyRack := rapid.SampledFrom([]string{"a", "a", "b", "c", "d"})
-		c := newRepairedCluster(t, "aaab", 0)
+		c := newRepairedCluster(t, "aaab")
 		factors := map[string]int{}
 		for i := range rapid.IntRange(1, 25).Draw(t, "events") {
 			n := message.NodeID(rapid.IntRange(2, c.image.BrokerCount()).Draw(t, "node"))
@@ -380,7 +368,7 @@ func TestRepairSettles(t *testing.T) {
 
 // BenchmarkRepairStep measures the mean second of a repair of 100,000 partitions on 30 nodes.
 func BenchmarkRepairStep(b *testing.B) {
-	c := newRepairedCluster(b, strings.Repeat("ab", 10), 0)
+	c := newRepairedCluster(b, strings.Repeat("ab", 10))
 	for i := range 1000 {
 		c.create(message.NewTopic{Name: fmt.Sprint("t", i), Partitions: 100, ReplicationFactor: 3})
 	}

@@ -76,7 +76,8 @@ func (t *task) createRestored(r *message.RestoredTopic, room *int) message.Probl
 	for i, replicas := range placed {
 		t.collectRestoredPartition(message.PartitionID{Topic: id, Index: int32(i)}, replicas, r.Partitions[i])
 	}
-	t.collectConfigChanges(message.Resource{Kind: message.ResourceTopic, Name: r.Name}, nil, overridesWhileRestoring(own))
+	of := message.Resource{Kind: message.ResourceTopic, Name: r.Name}
+	t.collect(configChanges(of, nil, overridesWhileRestoring(own))...)
 	return message.Problem{}
 }
 
@@ -160,7 +161,7 @@ func (t *task) openRestored(r *message.RestoredTopic) message.Problem {
 		return p
 	}
 	of := message.Resource{Kind: message.ResourceTopic, Name: r.Name}
-	t.collectConfigChanges(of, t.image().Config(of.Kind, of.Name), overridesOf(r.Configs))
+	t.collect(configChanges(of, t.image().Config(of.Kind, of.Name), overridesOf(r.Configs))...)
 	t.collect(&message.RestoreRecord{Topic: topic.ID, Source: r.Source})
 	return message.Problem{}
 }

@@ -33,7 +33,7 @@ func (c streamCluster) finish(want message.Code, r message.RestoredTopic) {
 }
 
 func TestARestoredTopicGetsItsSettingsLast(t *testing.T) {
-	c, r := newStreamCluster(t, 0), restored("pay", "cleanup.policy=compact", "nats.subjects=pay.>", "segment.ms=9")
+	c, r := newStreamCluster(t), restored("pay", "cleanup.policy=compact", "nats.subjects=pay.>", "segment.ms=9")
 	c.begin(message.OK, r)
 	topic := c.image.Topic("pay")
 	config, p := c.image.TopicConfig(topic, setting.Layers{}), topic.Partitions[0]
@@ -69,7 +69,7 @@ func TestARestoredTopicGetsItsSettingsLast(t *testing.T) {
 }
 
 func TestARestoreTouchesNoOtherTopic(t *testing.T) {
-	c, r := newStreamCluster(t, 0), restored("pay")
+	c, r := newStreamCluster(t), restored("pay")
 	c.set("own")
 	c.begin(message.TopicAlreadyExists, restored("own"))
 	c.finish(message.UnknownTopicOrPartition, restored("own"))
@@ -88,7 +88,7 @@ func TestARestoreTouchesNoOtherTopic(t *testing.T) {
 }
 
 func TestARestoreRefusesWhatNoBackupHas(t *testing.T) {
-	c := newStreamCluster(t, 0)
+	c := newStreamCluster(t)
 	for want, changes := range map[message.Code][]func(r *message.RestoredTopic){
 		message.InvalidRequest: {
 			func(r *message.RestoredTopic) { r.Source = "" },
@@ -114,9 +114,5 @@ func TestARestoreRefusesWhatNoBackupHas(t *testing.T) {
 	expectCodes(t, c.ask(huge).(*message.Results), message.InvalidRequest)
 	if c.image.TopicCount() > 0 || c.image.NextProducerID() > 0 {
 		t.Error("a refusal has changed the metadata")
-	}
-	held := newStreamCluster(t, message.Level2)
-	if held.ask(&message.BeginRestore{Topics: huge.Topics}).(*message.Results).Problems[0].Code == message.OK {
-		t.Error("a restore begins below level 3")
 	}
 }

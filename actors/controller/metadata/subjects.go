@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,24 +10,14 @@ import (
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
 // checkSubjects refuses subjects for a topic's streams that belong to another topic: both would get
-// the messages, and the rights on one of them would open the other. It also refuses values that
-// older releases would misread.
+// the messages, and the rights on one of them would open the other.
 func (t *task) checkSubjects(topic string, changed map[string]string) error {
 	subjects := setting.Subjects(changed["nats.subjects"])
-	if slices.ContainsFunc(subjects, func(s string) bool { return strings.Contains(s, ",") }) {
-		if p := t.image().Require(message.Level3, "A subject with a comma"); p.Code != message.OK {
-			return errors.New(p.Message)
-		}
-	}
-	if changed["nats.prefix"] == setting.NoPrefix {
-		if p := t.image().Require(message.Level3, "Keeping whole subjects as keys"); p.Code != message.OK {
-			return errors.New(p.Message)
-		}
-	}
 	if i := slices.IndexFunc(subjects, takesInboxes); i >= 0 && t.layers().Text("authorizer.class.name") != "" {
 		return fmt.Errorf("nats.subjects: %s has the inboxes of clients, which would get no more responses: "+
 			"with access control, none goes to a stream. Begin the subject with a word of its own", subjects[i])
@@ -72,14 +61,14 @@ var (
 
 // keptByReplace returns the overrides that stay when a request replaces all without naming them.
 // Tools that send such requests do not know streams, and would end one or expire its messages.
-// Nor do they know a group's edition.
+// Nor do they know the rules that a migration has stored for a queue.
 func keptByReplace(own image.Overrides) (kept image.Overrides) {
-	names := append([]string{setting.Edition}, streamSettings...)
+	names := streamSettings
 	if !setting.ParseStream(own["nats.stream"]).Shared {
 		names = slices.Concat(names, ownLogSettings)
 	}
-	for _, name := range names {
-		if value, ok := own[name]; ok {
+	for name, value := range own {
+		if slices.Contains(names, name) || protocol.IsQueueRule04(name, value) {
 			kept = kept.With(name, &value)
 		}
 	}

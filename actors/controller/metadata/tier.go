@@ -64,9 +64,6 @@ func (t *task) endsCopying(own, next image.Overrides) bool {
 // emptyTiers gives up the objects of a topic's tiers that match. The new versions void uploads that
 // are under way.
 func (t *task) emptyTiers(topic *image.Topic, matches func(*logview.Tier) bool) {
-	if t.image().Level() < message.Level3 { // nothing was uploaded
-		return
-	}
 	for i, p := range topic.Partitions {
 		if !matches(p.Tier) {
 			continue

@@ -12,7 +12,7 @@ import (
 type limitedCluster struct{ guardedCluster }
 
 func newLimitedCluster(t *testing.T) limitedCluster {
-	c := limitedCluster{newGuardedCluster(t, 0)}
+	c := limitedCluster{newGuardedCluster(t)}
 	for n := message.NodeID(2); n <= 4; n++ {
 		c.start(n, 0)
 		c.ask(&Unfence{n, c.image.Broker(n).Epoch})
@@ -107,16 +107,13 @@ func TestInheritedMinISRMeetsTheLimit(t *testing.T) {
 	c.alter("broker/ set:min.insync.replicas=1 delete:topic.limit.min.insync.replicas", "")
 }
 
-func TestLimitsAreValidCommonAndOfLevel6(t *testing.T) {
-	c := newGuardedCluster(t, 0)
+func TestLimitsAreValidAndCommon(t *testing.T) {
+	c := newGuardedCluster(t)
 	c.alter("broker/1 set:topic.limit.max.partitions=9", "the same on all brokers")
 	c.alter("broker/ set:topic.limit.max.partitions=0", "at least 1")
 	c.alter("broker/ set:topic.limit.name.pattern=*.a", "regular expression")
 	c.alter("broker/ set:create.topic.policy.class.name=a.B", setting.LimitNames)
 	c.alter("broker/ set:alter.config.policy.class.name=a.B", setting.LimitInSync)
-	held := newGuardedCluster(t, message.Level5)
-	held.alter(allLimits, "level 6")
-	held.create("a partitions.fixed=true", "level 6")
 }
 
 func TestRestoresAndMirrorsMeetTheLimits(t *testing.T) {

@@ -50,7 +50,7 @@ func (u undeletion) decide() message.Problem {
 	}
 	u.separateIDs()
 	t.collect(&message.TopicNameRecord{ID: u.topic.ID, Name: name, Deletions: u.topic.Deletions})
-	t.collectConfigChanges(message.Resource{Kind: message.ResourceTopic, Name: name}, own, next)
+	t.collect(configChanges(message.Resource{Kind: message.ResourceTopic, Name: name}, own, next)...)
 	if former := u.topic.Deletion().Name; name != former {
 		// Retention must ask the queues before their coordinators have announced the new name.
 		for _, group := range t.image().QueuesOf(former) {
@@ -65,16 +65,11 @@ func (u undeletion) decide() message.Problem {
 	return message.Problem{}
 }
 
-// separateIDs keeps the id that clients know from serving a new name. An older level cannot.
+// separateIDs keeps the id that clients know from serving a new name.
 func (u undeletion) separateIDs() {
 	former := u.topic.Deletion().Name
-	switch {
-	case u.request.Name == former, u.topic.IDName != "":
-	case u.task.image().Level() >= message.Level7:
+	if u.request.Name != former && u.topic.IDName == "" {
 		u.task.collect(&message.IDNameRecord{ID: u.topic.ID, Name: former})
-	default:
-		u.warn("below feature level %d the topic keeps its ID, so clients that have used %s since before its "+
-			"deletion may use %s instead: stop them first", message.Level7, former, u.request.Name)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/setting"
 )
 
 // createAndDelete returns the deleted topic, or nil if it was purged.
@@ -26,32 +25,8 @@ func (c streamCluster) undelete(t *image.Topic, name string) message.Code {
 	return c.ask(m).(*message.TopicUndeleted).Code
 }
 
-func TestOnlyNewClustersKeepDeletedTopics(t *testing.T) {
-	held, upgraded := newStreamCluster(t, message.Level5), newStreamCluster(t, 0)
-	older := &message.FeatureRecord{Name: message.DefaultsFeature, Level: message.Defaults04}
-	upgraded.image, _, _ = upgraded.image.Apply(upgraded.image.Index+1, older)
-	if held.createAndDelete("t") != nil || upgraded.createAndDelete("t") != nil {
-		t.Error("the deletion is not final")
-	}
-}
-
-func TestAClusterOfRelease06StillRecreatesDeletedTopics(t *testing.T) {
-	founded, upgraded := newStreamCluster(t, 0), newStreamCluster(t, 0)
-	older := &message.FeatureRecord{Name: message.DefaultsFeature, Level: message.Defaults06}
-	upgraded.image, _, _ = upgraded.image.Apply(upgraded.image.Index+1, older)
-	blocks := func(c streamCluster) bool {
-		c.createAndDelete("t")
-		l := c.image.Layers(1, setting.Values{})
-		l.Cluster = map[string]string{"num.partitions": "7"}
-		return c.image.BlocksAutoCreation("t", l)
-	}
-	if !blocks(founded) || blocks(upgraded) {
-		t.Error("the default does not depend on the release that has founded the cluster")
-	}
-}
-
 func TestU5AClockJumpPurgesNothing(t *testing.T) {
-	c := newStreamCluster(t, 0)
+	c := newStreamCluster(t)
 	topic := c.createAndDelete("t")
 	c.machine.Now = c.machine.Now.AddDate(10, 0, 0)
 	steps := 0
@@ -64,12 +39,12 @@ func TestU5AClockJumpPurgesNothing(t *testing.T) {
 }
 
 func TestU5APurgeAndAnUndeleteLeaveAllOrNothing(t *testing.T) {
-	c := newStreamCluster(t, 0)
+	c := newStreamCluster(t)
 	wins, loses := c.createAndDelete("wins"), c.createAndDelete("loses")
 	c.undelete(wins, "wins")
 	c.ask(&AgeDeleted{By: 48 * time.Hour})
 	c.ask(&AgeDeleted{})
-	c.ask(c.image.NewDeletion("node 1", message.PurgeForSpace, message.TopicRef{Name: wins.Name}))
+	c.ask(&message.DeleteTopics{Purge: message.PurgeForSpace, Topics: []message.TopicRef{{Name: wins.Name}}})
 	if c.undelete(wins, "wins") != message.OK || c.image.Config(message.ResourceTopic, "wins") == nil {
 		t.Error("a late purge has hit the undeleted topic")
 	}
@@ -80,7 +55,7 @@ func TestU5APurgeAndAnUndeleteLeaveAllOrNothing(t *testing.T) {
 }
 
 func TestDeletedTopicsAreInSnapshots(t *testing.T) {
-	c := newStreamCluster(t, 0)
+	c := newStreamCluster(t)
 	first, second := c.createAndDelete("a.b"), c.createAndDelete("a.b")
 	c.undelete(second, "a_b")
 	c.ask(&AgeDeleted{By: time.Hour})
@@ -104,7 +79,7 @@ func TestDeletedTopicsAreInSnapshots(t *testing.T) {
 }
 
 func TestU9TenThousandCyclesStayWithinTheCap(t *testing.T) {
-	c := newStreamCluster(t, 0)
+	c := newStreamCluster(t)
 	var all []*image.Topic
 	for range 10_000 {
 		all = append(all, c.createAndDelete("churn"))
@@ -137,7 +112,7 @@ func (c streamCluster) purgeExcess(records map[string]int64) (kept []string) {
 }
 
 func TestTheCapPurgesTopicsOfLeastWorthFirst(t *testing.T) {
-	c := newStreamCluster(t, 0)
+	c := newStreamCluster(t)
 	names := []string{"large", "larger", "unknown", "small", "load-test", "test", "empty", "latest"}
 	records := map[string]int64{"large": 5000, "larger": 1e9, "unknown": UnknownRecords, "small": 10,
 		"load-test": 1e6, "test": 500, "latest": 5000}
@@ -155,19 +130,15 @@ func TestTheCapPurgesTopicsOfLeastWorthFirst(t *testing.T) {
 }
 
 func TestATopicIsShortLivedUntilItsUndelete(t *testing.T) {
-	c, held := newStreamCluster(t, 0), newStreamCluster(t, message.Level6)
+	c := newStreamCluster(t)
 	c.machine.IsYoung = func(message.TopicID, time.Time) bool { return true }
-	held.machine.IsYoung = c.machine.IsYoung
-	if held.createAndDelete("t").IsShortLived {
-		t.Error("level 6 has the record of level 7")
-	}
 	topic := c.createAndDelete("t")
 	restarted, _, err := image.Empty().Apply(c.image.Index, c.image.Records()...)
 	if err != nil || !restarted.StoredTopic(topic.ID).IsShortLived {
 		t.Errorf("a snapshot lacks the mark: %v", err)
 	}
 	c.undelete(topic, "t")
-	c.ask(c.image.NewDeletion("a test", message.NoPurge, message.TopicRef{Name: "t"}))
+	c.ask(&message.DeleteTopics{Topics: []message.TopicRef{{Name: "t"}}})
 	if again := c.image.StoredTopic(topic.ID); !again.IsDeleted() || again.IsShortLived {
 		t.Errorf("after an undelete and a second deletion: %+v", again)
 	}
@@ -180,7 +151,7 @@ func (c streamCluster) capDeleted(partitions int) {
 }
 
 func TestOneLargeCleanupDisplacesNoValuableTopic(t *testing.T) {
-	c := newStreamCluster(t, 0)
+	c := newStreamCluster(t)
 	c.capDeleted(3)
 	c.createAndDelete("orders")
 	c.createAndDelete("scratch")
@@ -193,7 +164,7 @@ func TestOneLargeCleanupDisplacesNoValuableTopic(t *testing.T) {
 }
 
 func TestEachNameHasItsOwnID(t *testing.T) {
-	c := newStreamCluster(t, 0)
+	c := newStreamCluster(t)
 	topic := c.createAndDelete("a")
 	ids := map[string]message.TopicID{"a": topic.ID}
 	for _, name := range []string{"b", "c", "a", "b", "b", "a"} {
@@ -222,18 +193,13 @@ func TestEachNameHasItsOwnID(t *testing.T) {
 	}
 }
 
-func TestANewNameAtLevel6KeepsTheIDAndWarns(t *testing.T) {
-	c := newStreamCluster(t, message.Level6)
+// Release 0.6.0 has renamed topics without giving them another id.
+func TestAStoredRenameKeepsItsIDUntilTheNext(t *testing.T) {
+	c := newStreamCluster(t)
 	topic := c.createAndDelete("a")
-	request := &message.UndeleteTopic{TopicRef: message.TopicRef{ID: topic.ID, Name: "b"}}
-	answer := c.ask(request).(*message.TopicUndeleted)
-	if answer.Code != message.OK || len(answer.Warnings) != 1 || c.image.Topic("b").PublicID() != topic.ID {
-		t.Fatalf("%+v", answer)
-	}
-	c.start(1, 0)
-	c.ask(&Unfence{Node: 1, Epoch: c.image.Broker(1).Epoch})
-	if c.image.Level() < message.Level7 || c.image.Topic("b").PublicID() != topic.ID {
-		t.Fatalf("at level %d the topic is %+v", c.image.Level(), c.image.Topic("b"))
+	c.apply(&message.TopicNameRecord{ID: topic.ID, Name: "b", Deletions: topic.Deletions})
+	if c.image.Topic("b").PublicID() != topic.ID {
+		t.Fatalf("the topic is %+v", c.image.Topic("b"))
 	}
 	c.remove("b")
 	if c.undelete(topic, "a") != message.OK || c.image.TopicByPublicID(topic.ID) != nil {

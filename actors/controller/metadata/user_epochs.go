@@ -11,7 +11,7 @@ import (
 func (t *task) applyCredential(r *message.SCRAMRecord) {
 	before := t.image().User(r.User)
 	t.apply(r)
-	if t.image().User(r.User).Exists == before.Exists || t.image().Level() < message.Level6 {
+	if t.image().User(r.User).Exists == before.Exists {
 		return
 	}
 	if r.Gone {

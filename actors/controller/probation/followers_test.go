@@ -93,8 +93,7 @@ func TestASlowFollowerStaysOutUntilItIsClearlyQuick(t *testing.T) {
 }
 
 func TestOnlyAMinorityStepsAsideAsSlow(t *testing.T) {
-	release := []message.Endpoint{message.Release{Level: message.Level6}.Endpoint()}
-	img := threeNodes(t, &message.BrokerRecord{Node: 3, Endpoints: release}, slowFollower(3))
+	img := threeNodes(t, &message.BrokerRecord{Node: 3}, slowFollower(3))
 	if r := judgePings(img, [2]pinged{{delay: 200 * ms}}); r != nil {
 		t.Errorf("%+v", r)
 	}

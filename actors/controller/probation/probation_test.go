@@ -14,10 +14,9 @@ import (
 const ms = time.Millisecond
 
 func threeNodes(t *testing.T, more ...message.MetadataRecord) *image.Image {
-	records := []message.MetadataRecord{&message.FeatureRecord{Name: message.LevelFeature, Level: 5}}
-	release := []message.Endpoint{message.Release{Level: message.Level5}.Endpoint()}
+	var records []message.MetadataRecord
 	for n := range message.NodeID(3) {
-		records = append(records, &message.BrokerRecord{Node: n, Endpoints: release})
+		records = append(records, &message.BrokerRecord{Node: n})
 	}
 	img, _, err := image.Empty().Apply(1, append(records, more...)...)
 	if err == nil { // as from a snapshot

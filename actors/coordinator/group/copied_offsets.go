@@ -3,8 +3,6 @@ package group
 import (
 	"slices"
 	"time"
-
-	"github.com/troupe-broker/troupe/actors/message"
 )
 
 // copiedExpiry is the expireTime that marks an offset as a mirror's copy: the start of the year
@@ -22,7 +20,7 @@ const keptExpiry = copiedExpiry - 1
 // marksCopies reports whether a mirror's commit in a topic gets copiedExpiry. This node's image may
 // not list the group among the mirror's yet.
 func (k *committedOffsets) marksCopies(topic string) bool {
-	if k.image == nil || k.image.RecordedLevel() < message.Level5 {
+	if k.image == nil {
 		return false
 	}
 	t := k.image.Topic(topic)

@@ -10,7 +10,6 @@ import (
 // newStandby returns a world in which the mirror east copies the topic t and a group's offsets.
 func newStandby(t *testing.T, copiedGroup string) *world {
 	w := newWorld(t, nil)
-	w.apply(&message.FeatureRecord{Name: message.LevelFeature, Level: int16(message.Level5)})
 	w.apply(&message.MirrorRecord{Mirror: message.Mirror{Name: "east", CopiedGroups: []string{copiedGroup}}},
 		&message.MirroredTopicRecord{Topic: w.setTopic("t", 2), MirroredTopic: message.MirroredTopic{Mirror: "east"}})
 	return w

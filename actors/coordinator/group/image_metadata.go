@@ -15,7 +15,7 @@ func (g *Groups) SetMetadata(img *image.Image, layers setting.Layers) {
 	g.cluster = &imageMetadata{image: img, layers: layers}
 	g.image = img
 	g.layers = layers
-	g.offsets.keepsDeleted = img.DeletedRetention(layers) > 0
+	g.offsets.keepsDeleted = img != nil && layers.Millis(setting.DeletedTopicRetention) > 0
 }
 
 // imageMetadata implements ClusterMetadata on a metadata image.

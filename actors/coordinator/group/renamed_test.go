@@ -109,7 +109,6 @@ func TestOffsetsFollowTheirTopics(t *testing.T) {
 		r := &renaming{world: newWorld(t, map[string]string{setting.DeletedTopicRetention: "1000"}),
 			random:    rand.New(rand.NewPCG(seed, 1)),
 			committed: map[message.TopicID]int64{}, pending: map[message.TopicID]int64{}}
-		r.apply(&message.FeatureRecord{Name: message.LevelFeature, Level: int16(message.Level6)})
 		r.setTopic(message.TransactionStateTopic, 1)
 		for number := range int64(10 + seed/60) {
 			r.step(number)

@@ -30,10 +30,7 @@ func TestTheMetadataGetsTheTopicsOfAQueue(t *testing.T) {
 	}
 	w.register(w.setTopic("t", 1))
 	set(message.ResourceGroup, setting.DeadLetterTopic, new("dlq.t"))
-	expect(t, "below the level", w.announced(), "no request")
-	w.apply(&message.FeatureRecord{Name: message.LevelFeature, Level: int16(message.Level5)})
-	w.pass(10 * time.Second)
-	expect(t, "after an upgrade", w.announced(), "t")
+	expect(t, "with a dead-letter topic", w.announced(), "t")
 	w.pass(time.Second)
 	expect(t, "after a lost request", w.announced(), "t")
 	set(message.ResourceQueue, "t", new("true"))

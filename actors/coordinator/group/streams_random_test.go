@@ -58,7 +58,6 @@ func TestStreamsGroupsKeepTheirInvariants(t *testing.T) {
 			delay := fmt.Sprint(seed % 2 * 3000)
 			w := newWorld(t, map[string]string{"group.streams.initial.rebalance.delay.ms": delay,
 				"group.streams.num.warmup.replicas": fmt.Sprint(seed % 3)})
-			w.setLevel(message.Level7)
 			r := &streamsTrial{world: w, chance: rand.New(rand.NewPCG(seed, 1)), hasStatic: seed%4 >= 2}
 			r.partitions = 1 + r.chance.IntN(6)
 			r.setStreamsTopics(int32(r.partitions))

@@ -9,10 +9,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
-func (w *world) setLevel(l message.Level) {
-	w.apply(&message.FeatureRecord{Name: message.LevelFeature, Level: int16(l)})
-}
-
 func (w *world) describeStreams() kmsg.StreamsGroupDescribeResponseGroup {
 	ask := &message.DescribeStreamsGroups{Groups: []string{"g"}, WithNodes: true}
 	return answer[*message.StreamsGroupsDescribed](w.harness, ask).Groups[0]
@@ -32,7 +28,6 @@ func codeOfBeat(r *streamsResponse) message.Code { return message.Code(r.ErrorCo
 // twoStaticMembers returns a stable group of the members a and b, which are the instances A and B.
 func twoStaticMembers(t *testing.T) (w *world, a, b *streamsResponse) {
 	w = newWorld(t, map[string]string{"group.streams.max.size": "2"})
-	w.setLevel(message.Level7)
 	w.setStreamsTopics(2)
 	a = w.streamsBeat(asInstance("A", streamsJoin("a", "p", wordCount())))
 	b = w.streamsBeat(asInstance("B", streamsJoin("b", "q", wordCount())))
@@ -101,14 +96,6 @@ func TestAStoppedStaticApplicationStartsAnew(t *testing.T) {
 	other.Subtopologies[0].RepartitionSinkTopics = nil
 	c := w.streamsBeat(asInstance("A", streamsJoin("c", "p", other)))
 	expect(t, "another topology runs, and need not shut down", activeOf(c)+" "+statusOf(c), "0_0 0_1 []")
-}
-
-func TestStaticStreamsMembersNeedLevel7(t *testing.T) {
-	w := newWorld(t, nil)
-	w.setLevel(message.Level6)
-	r := w.streamsBeat(asInstance("A", streamsJoin("a", "p", wordCount())))
-	expect(t, "the refusal", codeOfBeat(r), message.InvalidRequest)
-	expect(t, "the records", len(w.log), 0)
 }
 
 func TestMembersAreAskedForTheTopologysDescription(t *testing.T) {

@@ -18,11 +18,10 @@ type scaling struct {
 	latest map[string]*streamsResponse
 }
 
-func newScaling(t *testing.T, level message.Level, version int16, warmups string) *scaling {
+func newScaling(t *testing.T, version int16, warmups string) *scaling {
 	s := &scaling{version: version, latest: map[string]*streamsResponse{}, world: newWorld(t, map[string]string{
 		"group.streams.initial.rebalance.delay.ms": "0", "group.streams.num.warmup.replicas": warmups,
 		"group.streams.task.offset.interval.ms": "15000"})}
-	s.setLevel(level)
 	s.setStreamsTopics(4)
 	for _, id := range []string{"a", "b"} {
 		q := streamsJoin(id, id, wordCount())
@@ -70,7 +69,7 @@ func (s *scaling) tasksOf(id string) string {
 }
 
 func TestATaskMovesWhenItsWarmupHasCaughtUp(t *testing.T) {
-	s := newScaling(t, message.Level7, 1, "1")
+	s := newScaling(t, 1, "1")
 	expect(t, "tasks without state move at once", s.tasksOf("b"), "0_2 0_3 | 1_2")
 	expect(t, "the others keep running", s.tasksOf("a"), "0_0 0_1 1_0 1_1 1_2 1_3 | ")
 	expect(t, "the lag that the client waits for", s.latest["b"].AcceptableRecoveryLag, 10_000)
@@ -89,23 +88,22 @@ func TestATaskMovesWhenItsWarmupHasCaughtUp(t *testing.T) {
 
 func TestWarmupsHoldBackNoTaskWithoutAReason(t *testing.T) {
 	const balanced = "0_2 0_3 1_2 1_3 | "
-	expect(t, "without the setting", newScaling(t, message.Level7, 1, "0").tasksOf("b"), balanced)
-	expect(t, "below level 7", newScaling(t, message.Level6, 1, "2").tasksOf("b"), balanced)
-	expect(t, "a client before Kafka 4.4", newScaling(t, message.Level7, 0, "2").tasksOf("b"), balanced)
+	expect(t, "without the setting", newScaling(t, 1, "0").tasksOf("b"), balanced)
+	expect(t, "a client before Kafka 4.4", newScaling(t, 0, "2").tasksOf("b"), balanced)
 
-	s := newScaling(t, message.Level7, 1, "2")
+	s := newScaling(t, 1, "2")
 	expect(t, "two at a time", s.tasksOf("b"), "0_2 0_3 | 1_2 1_3")
 	s.pass(30 * time.Second)
 	s.settle()
 	expect(t, "without reports", s.tasksOf("b"), balanced)
 
-	s = newScaling(t, message.Level7, 1, "2")
+	s = newScaling(t, 1, "2")
 	s.apply(&message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceGroup, Name: "g"},
 		Key: "streams.num.warmup.replicas", Value: new("0")})
 	s.settle()
 	expect(t, "after they are switched off", s.tasksOf("b"), balanced)
 
-	s = newScaling(t, message.Level7, 1, "2")
+	s = newScaling(t, 1, "2")
 	s.streamsBeat(&streamsRequest{Group: "g", MemberID: "a", MemberEpoch: message.LeaveMemberEpoch})
 	delete(s.latest, "a")
 	s.settle()

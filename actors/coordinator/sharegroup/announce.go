@@ -46,7 +46,7 @@ func (g *Group) announce(e membership.Env, topics []string) {
 	isMissing := func(name string) bool { return recorded[name] == "" }
 	// A request that is under way would change what is recorded.
 	agrees := len(recorded) == len(topics) && !slices.ContainsFunc(topics, isMissing) && !e.Now.Before(a.checkAt)
-	if agrees || e.Image.Level() < message.Level5 {
+	if agrees {
 		*a = announcement{}
 		return
 	}

@@ -33,9 +33,6 @@ func (g *Group) checkInstance(e membership.Env, q *kmsg.StreamsGroupHeartbeatReq
 	switch {
 	case q.InstanceID == nil, holder != nil && holder.id == q.MemberID:
 	case holder == nil && joins:
-		if p := e.Image.Require(message.Level7, "A static member of a streams group"); p.Code != message.OK {
-			return membership.Refuse(message.InvalidRequest, "%s", p.Message)
-		}
 	case holder == nil:
 		return membership.Refuse(message.UnknownMemberID, "Instance id %s is unknown.", *q.InstanceID)
 	case !joins:

@@ -70,11 +70,7 @@ func (m *member) isWarm(t task, now time.Time, s setting.Warmups) bool {
 }
 
 func (g *Group) warmups(e membership.Env) setting.Warmups {
-	s := e.Layers.StreamsWarmups(e.Image.Config(message.ResourceGroup, g.name))
-	if s.Replicas > 0 && e.Image.Level() < message.Level7 {
-		s.Replicas = 0
-	}
-	return s
+	return e.Layers.StreamsWarmups(e.Image.Config(message.ResourceGroup, g.name))
 }
 
 // endWarmups begins a new epoch if a warm-up task of a member is to end.

@@ -36,7 +36,7 @@ type deferredRef struct {
 // That needs a deleted topic, and records that can hold the marker.
 func (t *Transactions) deferMarker(now time.Time, x *transaction, p message.TopicPartition) bool {
 	topic := t.image.TopicOrAlias(p.Topic)
-	if topic == nil || !topic.IsDeleted() || t.txnVersion() < 1 || t.image.RecordedLevel() < message.Level7 {
+	if topic == nil || !topic.IsDeleted() || t.txnVersion() < 1 {
 		return false
 	}
 	x.removePartition(p)

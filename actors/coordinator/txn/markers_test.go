@@ -18,19 +18,24 @@ func TestAReplayedTransactionWaitsOnlyForDeletedTopicsThatItJoined(t *testing.T)
 	lost := &image.Topic{Partitions: []image.Partition{{Leader: message.NoNode}}}
 	healthy := &image.Topic{Partitions: []image.Partition{{Leader: 1}}}
 	for _, c := range []struct {
-		name     string
-		level    message.Level
+		name string
+		// hasJoins is false for the records of release 0.6.0 and earlier.
+		hasJoins bool
 		former   *image.Topic
 		deletion message.Deletion
 		want     bool
 	}{
-		{"joined before, by a wrong clock", message.Level7, lost, message.Deletion{Name: "early", Index: 15}, true},
-		{"joined after", message.Level7, lost, message.Deletion{Name: "late", Index: 15, Millis: 6000}, false},
-		{"begun before", message.Level6, lost, message.Deletion{Name: "early", Millis: 6000}, true},
-		{"begun after", message.Level6, lost, message.Deletion{Name: "early", Index: 15, Millis: 4000}, false},
-		{"no harm", message.Level6, healthy, message.Deletion{Name: "early", Millis: 4000}, true},
+		{"joined before, by a wrong clock", true, lost, message.Deletion{Name: "early", Index: 15}, true},
+		{"joined after", true, lost, message.Deletion{Name: "late", Index: 15, Millis: 6000}, false},
+		{"begun before", false, lost, message.Deletion{Name: "early", Millis: 6000}, true},
+		{"begun after", false, lost, message.Deletion{Name: "early", Index: 15, Millis: 4000}, false},
+		{"no harm", false, healthy, message.Deletion{Name: "early", Millis: 4000}, true},
 	} {
-		replayed, err := readValue(x.record(2, c.level).Value)
+		stored := *x
+		if !c.hasJoins {
+			stored.joinedAt = nil
+		}
+		replayed, err := readValue(stored.record(2).Value)
 		if err != nil || replayed.mayHaveJoined(c.former, c.deletion, 0) != c.want {
 			t.Errorf("%s: want %t, error %v", c.name, c.want, err)
 		}
@@ -47,9 +52,8 @@ func (s *harness) change(records ...message.MetadataRecord) {
 }
 
 // endInALostTopic commits a transaction whose only topic was deleted and has no leader.
-func endInALostTopic(t *testing.T, level message.Level) (s *harness, deletion *message.TopicNameRecord) {
+func endInALostTopic(t *testing.T) (s *harness, deletion *message.TopicNameRecord) {
 	s = newHarness(t)
-	s.change(&message.FeatureRecord{Name: message.LevelFeature, Level: int16(level)})
 	s.init()
 	s.add(100, 0, a0)
 	lost := led(topicA, 0)
@@ -62,7 +66,7 @@ func endInALostTopic(t *testing.T, level message.Level) (s *harness, deletion *m
 }
 
 func TestADeletedTopicGetsItsMarkerLater(t *testing.T) {
-	s, deletion := endInALostTopic(t, message.Level7)
+	s, deletion := endInALostTopic(t)
 	s.expect("CompleteCommit", 100, 0)
 	code(t, s.add(100, 0, o0).Code, message.OK)
 	s.end(100, 0, false, 1)
@@ -88,13 +92,4 @@ func TestADeletedTopicGetsItsMarkerLater(t *testing.T) {
 	if s.pass(time.Second); len(s.asked) > 0 {
 		t.Errorf("a successor ends the next transaction with %+v", s.asked)
 	}
-}
-
-func TestAtLevel6ATransactionWaitsForThePurge(t *testing.T) {
-	s, _ := endInALostTopic(t, message.Level6)
-	s.pass(time.Second)
-	s.expect("PrepareCommit", 100, 0)
-	s.change(&message.TopicRemoved{ID: topicA})
-	s.pass(time.Second)
-	s.expect("CompleteCommit", 100, 0)
 }

@@ -23,7 +23,7 @@ import (
 //	                        tags of version 1: 0 previous producer id, 1 next producer id,
 //	                        2 transaction version of the client that ended it
 //
-// From feature level 7 on, version 1 has two more tags, which Kafka's tools skip.
+// Version 1 has two more tags, which Kafka's tools skip.
 //
 // The last producer epoch, whose owner may request the current one, is not in them. It is known
 // after the end of a transaction of version 2, which raises the epoch. If InitProducerId has raised
@@ -42,7 +42,7 @@ func recordKey(id string) []byte {
 }
 
 // record returns the record of a transactional id, in the format of a transaction version.
-func (x *transaction) record(version int16, level message.Level) brain.Record {
+func (x *transaction) record(version int16) brain.Record {
 	v := kmsg.TxnMetadataValue{ProducerID: x.producerID, ProducerEpoch: x.producerEpoch, TimeoutMillis: int32(x.timeout.Milliseconds()), State: kmsg.TransactionState(x.state),
 		LastUpdateTimestamp: x.updated, StartTimestamp: x.started, PreviousProducerID: x.previousProducerID, NextProducerID: x.nextProducerID, ClientTransactionVersion: x.clientTxnVersion,
 		NextProducerEpoch: -1}
@@ -53,7 +53,7 @@ func (x *transaction) record(version int16, level message.Level) brain.Record {
 		v.Topics = groupByTopic(x.partitions)
 	}
 	for i := range v.Topics {
-		if index, isKnown := x.joinedAt[v.Topics[i].Topic]; isKnown && level >= message.Level7 {
+		if index, isKnown := x.joinedAt[v.Topics[i].Topic]; isKnown {
 			v.Topics[i].UnknownTags.Set(joinedAtTag, kbin.AppendInt64(nil, index))
 		}
 	}

@@ -21,7 +21,7 @@ func full() *transaction {
 func TestRecordsRoundTrip(t *testing.T) {
 	for version := range int16(3) {
 		x := full()
-		r := x.record(version, message.NewestLevel)
+		r := x.record(version)
 		got, err := readValue(r.Value)
 		if err != nil {
 			t.Fatal(err)
@@ -42,7 +42,7 @@ func TestRecordsRoundTrip(t *testing.T) {
 		}
 	}
 	x := &transaction{id: "x", producerID: 7, lastProducerEpoch: -1, previousProducerID: noProducerID, nextProducerID: noProducerID, timeout: time.Second, started: -1}
-	got, err := readValue(x.record(2, message.NewestLevel).Value)
+	got, err := readValue(x.record(2).Value)
 	if err != nil || got.partitions != nil || got.state != empty {
 		t.Errorf("%v: %+v", err, got)
 	}
@@ -50,7 +50,7 @@ func TestRecordsRoundTrip(t *testing.T) {
 
 // TestDamagedRecordsAreRefused checks that a damaged record changes nothing.
 func TestDamagedRecordsAreRefused(t *testing.T) {
-	r := full().record(2, message.NewestLevel)
+	r := full().record(2)
 	for n := range r.Value {
 		if _, err := readValue(r.Value[:n]); err == nil {
 			t.Errorf("a value of only %d bytes is accepted", n)
@@ -65,7 +65,7 @@ func TestDamagedRecordsAreRefused(t *testing.T) {
 
 func FuzzReplay(f *testing.F) {
 	for version := range int16(2) {
-		r := full().record(version, message.NewestLevel)
+		r := full().record(version)
 		f.Add(r.Key, r.Value)
 	}
 	f.Fuzz(func(t *testing.T, key, value []byte) {

@@ -174,5 +174,5 @@ func (t *Transactions) reply(to brain.Caller, answer any) {
 // writeTransaction writes the record of a transactional id.
 func (t *Transactions) writeTransaction(now time.Time, x *transaction) {
 	x.updated = now.UnixMilli()
-	t.effects.Records = append(t.effects.Records, x.record(t.txnVersion(), t.image.RecordedLevel()))
+	t.effects.Records = append(t.effects.Records, x.record(t.txnVersion()))
 }

@@ -21,7 +21,7 @@ const (
 var Authored = []string{
 	DeadLetterTopic, DeadLetterCopy, RetentionHold, RecordTTL, "share.record.ttl.from", "share.delay.max.ms",
 	"share.delivery.count.limit", "share.record.lock.duration.ms", "share.record.lock.keepalive.max.ms", "share.paused",
-	Edition, delayTooLong, delayUnreadable, headerFormats, retentionLetters,
+	delayTooLong, delayUnreadable, headerFormats, retentionLetters,
 }
 
 // IsAuthor reports whether a group setting records the author of another.

@@ -8,16 +8,16 @@ import (
 )
 
 func TestEverySettingInTheMetadataHasALevel(t *testing.T) {
-	b, err := os.ReadFile("testdata/level1.txt")
+	b, err := os.ReadFile("testdata/floor.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
-	first := strings.Split(string(b), "\n")
+	known := strings.Split(string(b), "\n")
 	for scope := range Scope(len(scopeNames)) {
 		for _, s := range All(scope) {
 			stored := scope != OfBroker || s.Dynamic != ReadOnly
-			if old := slices.Contains(first, scope.String()+" "+s.Name); stored && !old && Level(s.Name) == 1 {
-				t.Errorf("the first release does not know the %s setting %s: give it a level in level.go", scope, s.Name)
+			if old := slices.Contains(known, scope.String()+" "+s.Name); stored && !old && !IsAboveFloor(s.Name) {
+				t.Errorf("the previous release does not know the %s setting %s: add it to aboveFloor", scope, s.Name)
 			}
 		}
 	}

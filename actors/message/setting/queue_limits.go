@@ -55,30 +55,25 @@ func (q queueLimit) effective(l Layers, own map[string]string) int64 {
 
 // check refuses a change after which the value exceeds its maximum. A value that the operator has
 // cut by lowering the maximum does not prevent other changes.
-func (q queueLimit) check(l Layers, before, next map[string]string, level int) error {
-	canLift := level >= Level(q.most)
-	n, most := number(strings.TrimSpace(next[q.name])), q.maximum(l, canLift && isQueue(next))
-	wasCut := before[q.name] == next[q.name] && n > q.maximum(l, canLift && isQueue(before))
+func (q queueLimit) check(l Layers, before, next map[string]string) error {
+	n, most := number(strings.TrimSpace(next[q.name])), q.maximum(l, isQueue(next))
+	wasCut := before[q.name] == next[q.name] && n > q.maximum(l, isQueue(before))
 	const exceeds = "%s must be less than or equal to %s, which is %d"
 	switch {
 	case n <= most || wasCut:
 		return nil
 	case n > q.ceiling:
 		return kafkaErrorf(exceeds+" and cannot exceed %d", q.name, q.most, most, q.ceiling)
-	case !canLift:
-		return kafkaErrorf(exceeds+": finish the upgrade to feature level %d, or start all nodes with --set %s=%d",
-			q.name, q.most, most, Level(q.most), q.most, n)
 	}
 	n = max(n, q.maximum(l, true)) // a lower one would cut what queues have
 	return kafkaErrorf(exceeds+": raise it with 'troupe config set broker default %s=%d'",
 		q.name, q.most, most, q.most, n)
 }
 
-// CheckQueue refuses a change of a group's overrides that its queue could not obey. level is the
-// feature level in force.
-func (l Layers) CheckQueue(before, next map[string]string, level int) error {
+// CheckQueue refuses a change of a group's overrides that its queue could not obey.
+func (l Layers) CheckQueue(before, next map[string]string) error {
 	for _, limit := range [...]queueLimit{lockLimit, deliveryLimit} {
-		if err := limit.check(l, before, next, level); err != nil {
+		if err := limit.check(l, before, next); err != nil {
 			return err
 		}
 	}

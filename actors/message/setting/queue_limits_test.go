@@ -26,28 +26,26 @@ func TestQueuesExceedKafkasLimits(t *testing.T) {
 	)
 	for _, c := range []struct {
 		broker, before, next string
-		level                int
 		want                 string
 	}{
-		{"", "", queue + many + hours, 5, "<nil>"},
-		{"", "", "share.retry.backoff.ms=1 " + many, 5, "<nil>"},
-		{"", "", "share.delivery.count.limit=11", 5, lift},
-		{"", "", "share.paused=true " + many, 5, lift},
-		{"", queue + many, many, 5, lift},
-		{"", "", queue + hours, 4, "feature level 5"},
-		{"", "", queue + "share.delivery.count.limit=101", 5, "cannot exceed 100"},
-		{bound + "10", "", queue + many, 5, lift},
-		{bound + "100", "", many, 5, "<nil>"},
-		{bound + "10", queue + many, queue + many + "share.paused=true", 5, "<nil>"},
-		{"", "", "share.record.lock.keepalive.max.ms=600", 5, "share.record.lock.keepalive.max.ms is 600"},
+		{"", "", queue + many + hours, "<nil>"},
+		{"", "", "share.retry.backoff.ms=1 " + many, "<nil>"},
+		{"", "", "share.delivery.count.limit=11", lift},
+		{"", "", "share.paused=true " + many, lift},
+		{"", queue + many, many, lift},
+		{"", "", queue + "share.delivery.count.limit=101", "cannot exceed 100"},
+		{bound + "10", "", queue + many, lift},
+		{bound + "100", "", many, "<nil>"},
+		{bound + "10", queue + many, queue + many + "share.paused=true", "<nil>"},
+		{"", "", "share.record.lock.keepalive.max.ms=600", "share.record.lock.keepalive.max.ms is 600"},
 	} {
 		l, next := Layers{Cluster: overridesOf(c.broker)}, overridesOf(c.next)
-		got := fmt.Sprint(l.CheckQueue(overridesOf(c.before), next, c.level))
+		got := fmt.Sprint(l.CheckQueue(overridesOf(c.before), next))
 		if !strings.Contains(got, c.want) || l.CheckGroup(next) != nil {
 			t.Errorf("%+v: %s, %v", c, got, l.CheckGroup(next))
 		}
 	}
-	s := ShareFrom(overridesOf(queue+many+hours), Layers{Static: NewValues(overridesOf(bound + "20"))}, 5)
+	s := ShareFrom(overridesOf(queue+many+hours), Layers{Static: NewValues(overridesOf(bound + "20"))})
 	if s.DeliveryLimit != 20 || s.LockDuration != 2*time.Hour {
 		t.Errorf("the settings are %+v", s)
 	}
@@ -58,7 +56,7 @@ func TestQueuesImplyDelays(t *testing.T) {
 		"": false, "share.paused=true": false, "share.delay.max.ms=0": false, "share.delay.max.ms=5": false,
 		DeadLetterTopic + "=dlq.q": true, "share.priority.enable=true": true,
 	} {
-		if got := ShareFrom(overridesOf(own), Layers{}, 5).Index.UnlimitedDelays; got != want {
+		if got := ShareFrom(overridesOf(own), Layers{}).Index.UnlimitedDelays; got != want {
 			t.Errorf("%q implies delays: %t", own, got)
 		}
 	}

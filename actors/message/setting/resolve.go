@@ -58,8 +58,6 @@ type Layers struct {
 	Static          Values
 	// Replicated replaces some of the table's defaults by replicatedDefaults.
 	Replicated bool
-	// Founded and Founded07 replace some of the table's defaults by foundedDefaults and defaults07.
-	Founded, Founded07 bool
 }
 
 // Resolved is a setting's effective value, with where it comes from.
@@ -142,12 +140,6 @@ func (l Layers) defaultOf(name string) (string, bool) {
 		if value, ok := replicatedDefaults[name]; ok {
 			return value, true
 		}
-	}
-	if value, ok := foundedDefaults[name]; ok && l.Founded {
-		return value, true
-	}
-	if value, ok := defaults07[name]; ok && l.Founded07 {
-		return value, true
 	}
 	s, ok := Lookup(OfBroker, name)
 	if !ok || s.Null {

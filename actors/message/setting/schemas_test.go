@@ -27,8 +27,8 @@ func TestStrictestSchemaSettingHolds(t *testing.T) {
 		for one := range strings.FieldsSeq(settings) {
 			name, value, _ := strings.Cut(one, "=")
 			s, err := Find(OfTopic, name)
-			if err != nil || s.Check(value) != nil || Level(name) != 3 {
-				t.Fatalf("%s is refused, or not of level 3", one)
+			if err != nil || s.Check(value) != nil {
+				t.Fatalf("%s is refused", one)
 			}
 			own[name] = value
 		}

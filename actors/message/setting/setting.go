@@ -125,6 +125,9 @@ func Find(scope Scope, name string) (*Setting, error) {
 	if s, ok := Lookup(scope, name); ok {
 		return s, nil
 	}
+	if scope == OfGroup && name == Edition {
+		return nil, RefuseEdition()
+	}
 	return nil, kafkaErrorf("Unknown %s config name: %s", scope, name)
 }
 
@@ -174,7 +177,7 @@ func init() {
 	register(OfTopic, topicSettings, topicOwn, topicSchemas, topicRegistry, topicQueues)
 	register(OfBroker, brokerNode, brokerNetwork, brokerMesh, brokerLog, brokerReplication, brokerMetadata, brokerGroups, brokerTransactions,
 		brokerSecurity, brokerAccess, brokerRest, brokerOwn, brokerRemote, brokerQueues, brokerClientMetrics)
-	register(OfGroup, groupSettings, groupQueues, groupEditions)
+	register(OfGroup, groupSettings, groupQueues, queueRules)
 	register(OfMetrics, metricsSettings)
 	register(OfBroker, brokerBalance)
 	register(OfBroker, brokerRacks)

@@ -71,10 +71,10 @@ const (
 )
 
 // ShareFrom resolves a share group's settings. own are the group's overrides, which are kept within
-// the broker's limits. level is the feature level in force.
-func ShareFrom(own map[string]string, l Layers, level int) Share {
+// the broker's limits.
+func ShareFrom(own map[string]string, l Layers) Share {
 	text := func(name string) string {
-		if value, ok := EditionDefault(name, own, level); ok {
+		if value, ok := QueueDefault(name, own); ok {
 			return value
 		}
 		return l.value(OfGroup, name, own)
@@ -96,7 +96,7 @@ func ShareFrom(own map[string]string, l Layers, level int) Share {
 		KeepAlive:         Duration(number(text("share.record.lock.keepalive.max.ms"))),
 		Paused:            isTrue(text("share.paused")),
 		HoldsRetention:    isTrue(text("share.retention.hold.enable")),
-		RemovalLetters:    wantsRemovalLetters(own, level),
+		RemovalLetters:    wantsRemovalLetters(own),
 		StartAge:          startAge(text("share.auto.offset.reset")),
 		BackoffMillis:     number(text("share.retry.backoff.ms")),
 		BackoffMaxMillis:  number(text("share.retry.backoff.max.ms")),

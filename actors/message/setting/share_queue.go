@@ -10,14 +10,10 @@ func (s *Share) IsQueue() bool {
 }
 
 // KeepsRecords reports whether retention or compaction has to ask a group with these overrides.
-func KeepsRecords(own map[string]string, level int) bool {
-	return isTrue(strings.TrimSpace(own[RetentionHold])) || wantsRemovalLetters(own, level)
+func KeepsRecords(own map[string]string) bool {
+	return isTrue(strings.TrimSpace(own[RetentionHold])) || wantsRemovalLetters(own)
 }
 
-func wantsRemovalLetters(own map[string]string, level int) bool {
-	value, ok := EditionDefault(retentionLetters, own, level)
-	if !ok {
-		value = Layers{}.value(OfGroup, retentionLetters, own)
-	}
-	return isTrue(value) && strings.TrimSpace(own[DeadLetterTopic]) != ""
+func wantsRemovalLetters(own map[string]string) bool {
+	return isTrue(Layers{}.value(OfGroup, retentionLetters, own)) && strings.TrimSpace(own[DeadLetterTopic]) != ""
 }

@@ -8,16 +8,14 @@ const (
 )
 
 var brokerDeleted = []Setting{
-	{Name: DeletedTopicRetention, Type: Long, Default: "0", MinSet: true, Dynamic: ClusterWide, TroupeOnly: true,
+	{Name: DeletedTopicRetention, Type: Long, Default: "86400000", MinSet: true, Dynamic: ClusterWide, TroupeOnly: true,
 		Doc: "How long a deleted topic keeps its records, and can be undeleted. " +
-			"Troupe sets it to one day when it creates a cluster, but not in an upgrade. " +
-			"See docs/operate/undelete.md."},
+			"With 0, a deletion is final. See docs/operate/undelete.md."},
 	{Name: DeletedTopicPartitions, Type: Int, Default: "5000", Min: 1, MinSet: true, Dynamic: ClusterWide,
 		TroupeOnly: true,
 		Doc: "Most partitions that deleted topics may have together. Beyond that, tiny and short-lived " +
 			"ones are purged first, then the oldest, but never those of the latest request."},
-	{Name: DeletedTopicAutoCreate, Type: Boolean, Default: "true", Dynamic: ClusterWide, TroupeOnly: true,
+	{Name: DeletedTopicAutoCreate, Type: Boolean, Default: "false", Dynamic: ClusterWide, TroupeOnly: true,
 		Doc: "Whether a client may automatically create a topic in place of a deleted one that had settings or " +
-			"another number of partitions, while that can be undeleted. " +
-			"Troupe sets it to false when it creates a cluster, but not in an upgrade."},
+			"another number of partitions, while that can be undeleted."},
 }

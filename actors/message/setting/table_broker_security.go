@@ -24,9 +24,9 @@ var brokerSecurity = []Setting{
 	{Name: "sasl.oauthbearer.allow.unverified.issuer", Type: Boolean, Default: "true",
 		Doc: "Whether signed tokens may have any issuer while sasl.oauthbearer.expected.issuer is not set. With " +
 			"false, which is Kafka's default, the broker does not start without that setting."},
-	{Name: "sasl.oauthbearer.allow.unsigned.tokens", Type: Boolean, Null: true, TroupeOnly: true,
+	{Name: "sasl.oauthbearer.allow.unsigned.tokens", Type: Boolean, Default: "false", TroupeOnly: true,
 		Doc: "Whether a port that other machines reach may take tokens without a signature, with which everybody " +
-			"can log in as anybody. Unless it is set, the node does not start so, except in an upgraded cluster."},
+			"can log in as anybody. With false, a node with such a port does not start."},
 	{Name: "sasl.oauthbearer.clock.skew.seconds", Type: Int, Default: "30", Min: 0, MinSet: true,
 		Doc: "Time by which the clocks of broker and issuer may differ."},
 	{Name: "sasl.scram.allowed.users", Type: List, Default: "", TroupeOnly: true,
@@ -40,12 +40,11 @@ var brokerSecurity = []Setting{
 		Doc: "Maximum size of a request before the client has authenticated."},
 	{Name: "connections.max.reauth.ms", Type: Long, Default: "0",
 		Doc: "Time after which clients must authenticate again. 0 means never."},
-	{Name: DeletedUserDisconnect, Type: Boolean, Default: "false", Dynamic: ClusterWide, TroupeOnly: true,
+	{Name: DeletedUserDisconnect, Type: Boolean, Default: "true", Dynamic: ClusterWide, TroupeOnly: true,
 		Doc: "Whether open Kafka connections end when their user is deleted, or their delegation token is revoked. " +
-			"Troupe sets it to true when it creates a cluster, but not in an upgrade. See docs/operate/security.md."},
-	{Name: ChangedPasswordDisconnect, Type: Boolean, Default: "false", Dynamic: ClusterWide, TroupeOnly: true,
-		Doc: "Whether open Kafka connections end when the password with which they logged in is changed. " +
-			"Troupe sets it to true when it creates a cluster, but not in an upgrade."},
+			"See docs/operate/security.md."},
+	{Name: ChangedPasswordDisconnect, Type: Boolean, Default: "true", Dynamic: ClusterWide, TroupeOnly: true,
+		Doc: "Whether open Kafka connections end when the password with which they logged in is changed."},
 	{Name: "connection.failed.authentication.delay.ms", Type: Int, Default: "100", Min: 0, MinSet: true,
 		Doc: "Time that the response to a failed login is held back."},
 	{Name: "ssl.client.auth", Type: String, Default: "none", Valid: []string{"required", "requested", "none"},

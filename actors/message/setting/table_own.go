@@ -94,9 +94,8 @@ var brokerOwn = []Setting{
 	{Name: "mirror.secret.hosts", Type: List, Default: "*", TroupeOnly: true,
 		Doc: "Brokers and token issuers to which a mirror may send a secret from this node's files or variables, " +
 			"as HOST or HOST:PORT. * matches any characters."},
-	{Name: MirrorLoginEncryption, Type: Boolean, Default: "false", Dynamic: ClusterWide, TroupeOnly: true,
-		Doc: "Whether a mirror's login is encrypted in the metadata when the mirror is created or updated. " +
-			"Troupe sets it to true when it creates a cluster, but not in an upgrade."},
+	{Name: MirrorLoginEncryption, Type: Boolean, Default: "true", Dynamic: ClusterWide, TroupeOnly: true,
+		Doc: "Whether a mirror's login is encrypted in the metadata."},
 	{Name: "mirror.login.key", Type: Password, Default: "", TroupeOnly: true,
 		Doc: "Secret that encrypts the logins of mirrors, the same on all nodes. If it is empty, cluster.secret " +
 			"is used. A node without a cluster keeps its own in the file mirror.key."},

@@ -8,7 +8,6 @@ import (
 )
 
 // questionsMax bounds how often a leader asks one follower whether its log continues the leader's.
-// Followers of 0.3.0 take the question for a refusal, and fetch again after a pause.
 const questionsMax = 8
 
 // comparison keeps a log that may be an older copy from leading over a longer one. Nothing in a log

@@ -124,7 +124,7 @@ func (r *Replica) isrChange(f *follower, now time.Time, lag time.Duration) int {
 	late := durable < r.end && now.Sub(f.caughtUpAt) > lag
 	cannotCopy := f.unavailable || now.Before(f.unreachableUntil)
 	switch in := slices.Contains(r.leadership.ISR, f.node); {
-	case in && (late || cannotCopy && durable < r.end):
+	case in && (late || (cannotCopy && durable < r.end)):
 		return removeFromISR
 	case !in && !f.inMaximalISR && slices.Contains(r.leadership.KeptOut, f.node):
 	case !in && !f.inMaximalISR && durable < min(f.mustReach, r.end):

@@ -3,8 +3,6 @@ package delivery
 import (
 	"math"
 	"slices"
-
-	"github.com/troupe-broker/troupe/actors/message"
 )
 
 // A delivery that ends without an acknowledgement is a failure only if its member had no other
@@ -61,7 +59,7 @@ func (q *Queue) noteLoss(now int64, member string) {
 func (q *Queue) crashed(now int64, one *lease, since int64) {
 	member := one.session.Member
 	switch {
-	case one.isolated || q.level < message.Level5:
+	case one.isolated:
 		q.endCrashed(now, one, true)
 	case one.accompanied || q.hasLost(member, one.began) || q.locks.heldBy(member) > 1:
 		q.endCrashed(now, one, false)
@@ -97,7 +95,7 @@ func (q *Queue) endCrashed(now int64, one *lease, alone bool) {
 			q.suspect(now, s, crashSuspicion)
 			continue
 		}
-		if q.level >= message.Level5 && !s.isSuspect() {
+		if !s.isSuspect() {
 			s.suspicion.put(s.i, s.suspicion.get(s.i)+crashSuspicion)
 		}
 		q.fail(now, offset, true)
@@ -115,7 +113,7 @@ func (q *Queue) stopped(now int64, one *lease) {
 // suspect ends the delivery of a locked record that may or may not have stopped its member.
 func (q *Queue) suspect(now int64, s slot, by uint8) {
 	suspicion := s.suspicion.get(s.i)
-	if suspicion >= suspicionMax || q.level < message.Level5 {
+	if suspicion >= suspicionMax {
 		q.fail(now, s.offset(), false)
 		return
 	}

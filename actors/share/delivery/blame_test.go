@@ -9,13 +9,12 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
-// jobQueue returns a queue of level 5 with a dead-letter topic and so many jobs.
+// jobQueue returns a queue with a dead-letter topic and so many jobs.
 func jobQueue(jobs int64, keepAlive time.Duration) *Queue {
 	s := plainSettings()
 	s.DeadLetterTopic = "dlq.g"
 	s.KeepAlive = keepAlive
 	q := newQueue(s, Entry{First: 0, Next: jobs, Marks: unmarked})
-	q.SetLevel(message.Level5)
 	return q
 }
 
@@ -33,7 +32,6 @@ func failOver(t *testing.T, q *Queue, store saved, now int64) *Queue {
 		}
 	}
 	next := queues[0]
-	next.SetLevel(q.level)
 	next.Configure(q.settings)
 	next.Advance(now)
 	next.Index(now, Scanned{Entries: []Entry{{First: 0, Next: q.frontier, Marks: unmarked}}, Next: q.frontier})
@@ -238,10 +236,8 @@ func TestTheAdditionsStay(t *testing.T) {
 	if got := q.Changes(nil); !slices.Equal(got, want) {
 		t.Errorf("stored %#v", got)
 	}
-	want = []message.StateEntry{
-		{Name: "p" + one + zero, Value: bits + failed + "\x03\x01\x00\x01\x00"},
-		{Name: "hg", Value: "\x01\x01\x00\x04\x01\x00\x00\x00\x00\x00"},
-	}
+	// A copy has no locks, and its log has other gaps.
+	want = []message.StateEntry{want[0], want[1], {Name: want[3].Name, Value: "\x01\x00\x00\x00"}, want[4]}
 	if got := q.Truncated(1, 4).Changes(nil); !slices.Equal(got, want) {
 		t.Errorf("copied %#v", got)
 	}

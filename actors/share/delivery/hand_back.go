@@ -38,7 +38,7 @@ func (q *Queue) HandBack(now int64, m *message.AcquireRecords, response Response
 
 // MayHandBack reports whether HandBack can have records for a fetch.
 func (q *Queue) MayHandBack(m *message.AcquireRecords) bool {
-	return q.locks.hasDetached && m.Serial && q.level >= message.Level5 && q.settings.IsQueue()
+	return q.locks.hasDetached && m.Serial && q.settings.IsQueue()
 }
 
 // forgottenBy returns the ascending offsets that a member has from earlier sessions. It leaves out

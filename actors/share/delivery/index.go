@@ -1,7 +1,5 @@
 package delivery
 
-import "github.com/troupe-broker/troupe/actors/message"
-
 // Entry describes the records from First up to Next, which are alike.
 type Entry struct {
 	First, Next int64
@@ -127,7 +125,7 @@ func (q *Queue) indexRecord(now, offset int64, m *Marks) {
 // isUnschedulable reports whether a record dies of the fault of its time. It waits instead if no
 // letter could give the reason, or if the group has taken its delay under an earlier maximum.
 func (q *Queue) isUnschedulable(now int64, s slot, m *Marks) bool {
-	if m.Due <= now || s.failures.get(s.i) > 0 || q.settings.DeadLetterTopic == "" || q.level < message.Level5 {
+	if m.Due <= now || s.failures.get(s.i) > 0 || q.settings.DeadLetterTopic == "" {
 		return false
 	}
 	return m.Fault == UnreadableTime || s.offset() >= q.frontier

@@ -70,7 +70,7 @@ func (q *Queue) errorName(p *page, e *jobError) string {
 // newErrors appends the errors that have to be stored before their page.
 func (q *Queue) newErrors(entries []message.StateEntry, p *page) []message.StateEntry {
 	for i := range p.errors {
-		if e := &p.errors[i]; e.dirty && e.text != "" && q.level >= message.Level5 {
+		if e := &p.errors[i]; e.dirty && e.text != "" {
 			entries = append(entries, message.StateEntry{Name: q.errorName(p, e), Value: e.text})
 			e.dirty = false
 			e.stored = true

@@ -95,7 +95,7 @@ func (q *Queue) EndSession(now int64, m *message.EndShareSession) {
 			q.disconnect(now, one)
 		case !m.Lost || one.dropped:
 			q.stopped(now, one)
-		case len(ending) > 1 && q.level >= message.Level5:
+		case len(ending) > 1:
 			q.endCrashed(now, one, false)
 			q.noteLoss(now, m.Session.Member)
 		default:

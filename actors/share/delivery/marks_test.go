@@ -24,18 +24,15 @@ func TestFaultyTimesMakeLettersOrWait(t *testing.T) {
 	log := jobsWith(t, "troupe-delay-ms", "1h", "troupe-deliver-at", "2027-01-15 08:00:00", "troupe-delay-ms", "soon")
 	for _, c := range []struct {
 		target string
-		level  message.Level
 		dead   []Reason
 	}{
-		{"dlq.g", message.Level5, []Reason{DistantTime, UnreadableTime, UnreadableTime}},
-		{"dlq.g", message.Level4, nil},
-		{"", message.Level5, nil},
+		{"dlq.g", []Reason{DistantTime, UnreadableTime, UnreadableTime}},
+		{"", nil},
 	} {
 		s := plainSettings()
 		s.DeadLetterTopic = c.target
 		s.Index.DelayMaxMillis = 3000
 		q := newQueue(s)
-		q.SetLevel(c.level)
 		q.Index(epoch, Scan(log, s.Index, epoch))
 		if !slices.EqualFunc(q.Dead(9), c.dead, func(d DeadRecord, why Reason) bool { return d.Reason == why }) {
 			t.Errorf("%+v: dead are %v", c, q.Dead(9))
@@ -52,7 +49,6 @@ func TestALowerMaximumLeavesWaitingRecords(t *testing.T) {
 	s, log := plainSettings(), jobsWith(t, "troupe-delay-ms", "5000")
 	s.DeadLetterTopic = "dlq.g"
 	q := newQueue(s)
-	q.SetLevel(message.Level5)
 	for _, rules := range []setting.ShareIndex{{UnlimitedDelays: true}, {DelayMaxMillis: 10}} {
 		s.Index = rules
 		q.Configure(s)

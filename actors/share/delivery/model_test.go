@@ -17,10 +17,10 @@ type modelRecord struct {
 	finished, dead bool
 	failures       int
 	holder         string
-	until          int64
 }
 
-// model applies the rules by looking at every record.
+// model applies the rules by looking at every record. Its locks do not expire: blame_test.go has
+// the rules for that.
 type model struct {
 	*testing.T
 	rand     *rand.Rand
@@ -55,9 +55,6 @@ func (m *model) states() []message.DeliveryState {
 	all, busy := make([]message.DeliveryState, len(m.records)), map[int64]bool{}
 	for i := range m.records {
 		r := &m.records[i]
-		if r.holder != "" && r.until <= m.now {
-			m.fail(r)
-		}
 		if !r.finished && !r.dead && r.holder == "" && !busy[r.Key] && r.Expiry != 0 && r.Expiry <= m.now {
 			m.kill(r)
 		}
@@ -131,7 +128,6 @@ func (m *model) acquire(member string) {
 				m.Fatalf("%v has the record %+v in state %d", one, r, states[i])
 			}
 			r.holder = member
-			r.until = m.now + m.settings.LockDuration.Milliseconds()
 		}
 	}
 }
@@ -144,7 +140,7 @@ func (m *model) acknowledge(member string) {
 		if r.holder != member || m.rand.IntN(5) == 0 {
 			continue
 		}
-		kind := []message.AckType{1, 1, 1, 1, 2, 2, 3, 4}[m.rand.IntN(8)]
+		kind := []message.AckType{1, 1, 1, 1, 2, 2, 3}[m.rand.IntN(7)]
 		request.Batches = append(request.Batches, message.AckBatch{First: m.base + int64(i), Last: m.base + int64(i), Types: []message.AckType{kind}})
 		switch kind {
 		case message.AckAccept:
@@ -155,8 +151,6 @@ func (m *model) acknowledge(member string) {
 		case message.AckReject:
 			r.failures++
 			m.kill(r)
-		case message.AckRenew:
-			r.until = m.now + m.settings.LockDuration.Milliseconds()
 		}
 	}
 	if p := m.queue.Acknowledge(m.now, request); p.Code != message.OK {
@@ -208,7 +202,9 @@ func (m *model) step() {
 		m.queue = m.restore(m.store)
 		m.queue.Configure(m.settings)
 		for i := range m.records {
-			m.records[i].holder = ""
+			if !m.settings.IsQueue() { // only a queue stores its locks
+				m.records[i].holder = ""
+			}
 		}
 		m.index()
 	case 7: // a change of a setting that has no other effect here
@@ -261,7 +257,7 @@ func (m *model) compare() {
 func TestQueuesFollowTheRules(t *testing.T) {
 	for seed := range long.Rounds[uint64](t, 48, 16) {
 		m := &model{T: t, rand: rand.New(rand.NewPCG(seed, 0)), settings: plainSettings(), now: epoch, base: 900, store: saved{}}
-		m.settings.LockDuration = 150 * time.Millisecond
+		m.settings.LockDuration = time.Hour
 		m.settings.LocksMax = 100
 		m.settings.Index = setting.ShareIndex{Priority: seed&1 != 0, KeyOrder: seed&2 != 0}
 		m.settings.BackoffMillis = int64(seed & 4 * 5)

@@ -47,8 +47,6 @@ type Queue struct {
 
 	group    string
 	settings setting.Share
-	// level is the cluster's. It decides what can be stored.
-	level message.Level
 	// generation distinguishes the stored pages of this state from those before a reset.
 	generation uint64
 	// leaderEpoch is that of the last leader that has used the state.
@@ -97,9 +95,6 @@ func (q *Queue) Configure(s setting.Share) {
 	}
 	q.settings = s
 }
-
-// SetLevel notes the feature level that is in force.
-func (q *Queue) SetLevel(level message.Level) { q.level = level }
 
 // Start is the first unfinished offset.
 func (q *Queue) Start() int64 {

@@ -5,7 +5,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
-// Reason is why a record is dead. The numbers are stored, those after Expired from Level5 on.
+// Reason is why a record is dead. The numbers are stored.
 type Reason uint8
 
 // The reasons.

@@ -97,7 +97,7 @@ func FindGaps(part Batches, from, to int64) (gaps []Gap) {
 func (q *Queue) NoteFirstEnd(end int64) {
 	if q.oldGapsEnd < 0 {
 		q.oldGapsEnd = end
-		q.headerDirty = q.headerDirty || q.level >= message.Level5
+		q.headerDirty = true
 	}
 }
 

@@ -34,7 +34,6 @@ func TestEvictionLeavesAJobInFlightAndItsKey(t *testing.T) {
 	s := plainSettings()
 	s.DeadLetterTopic = "dlq.t"
 	q := newQueue(s, Entry{0, 2, Marks{Key: 1}}, Entry{2, 5, Marks{Key: 2, Due: epoch + 1000}})
-	q.SetLevel(message.Level5)
 	wantRanges(t, acquire(q, epoch, "a", 5), ranged(0, 0, 1))
 	evicts := func(want ...int64) {
 		t.Helper()
@@ -58,7 +57,6 @@ func TestEvictionWaitsForItsLetters(t *testing.T) {
 	s := plainSettings()
 	s.DeadLetterTopic = "dlq.t"
 	q := newQueue(s, Entry{0, 3 * evictedMax, unmarked})
-	q.SetLevel(message.Level5)
 	q.Evict(epoch, math.MaxInt64)
 	q.FinishDead(q.Dead(10))
 	q.Evict(epoch, math.MaxInt64)
@@ -81,21 +79,18 @@ func TestGapsCountAsDeleted(t *testing.T) {
 }
 
 func TestOldGapsAreNoLossAfterAFailover(t *testing.T) {
-	for level, want := range map[message.Level]int64{message.Level4: 0, message.Level5: 5} {
-		q := newQueue(plainSettings())
-		q.SetLevel(level)
-		q.NoteFirstEnd(15)
-		store := saved{}
-		store.apply(q.Changes(nil))
-		restored, _, err := Restore(store.entries())
-		if err != nil {
-			t.Fatal(err)
-		}
-		q = restored[0]
-		q.NoteFirstEnd(20)
-		q.DropGaps(epoch, []Gap{{0, 20}})
-		if q.Deleted() != want {
-			t.Errorf("at level %d, %d records are deleted, want %d", level, q.Deleted(), want)
-		}
+	q := newQueue(plainSettings())
+	q.NoteFirstEnd(15)
+	store := saved{}
+	store.apply(q.Changes(nil))
+	restored, _, err := Restore(store.entries())
+	if err != nil {
+		t.Fatal(err)
+	}
+	q = restored[0]
+	q.NoteFirstEnd(20)
+	q.DropGaps(epoch, []Gap{{0, 20}})
+	if q.Deleted() != 5 {
+		t.Errorf("%d records are deleted, want 5", q.Deleted())
 	}
 }

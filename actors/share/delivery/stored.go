@@ -21,7 +21,7 @@ import (
 //
 // A crash may leave any prefix of a save. Each is valid, because a save has pages first, then
 // headers, and then the deletions of pages without a header. A page counts only below the frontier
-// of its header. stored_additions.go has what Level5 adds.
+// of its header. stored_additions.go has the other values.
 
 const (
 	storedFormat  = 1
@@ -68,7 +68,7 @@ func (q *Queue) Changes(entries []message.StateEntry) []message.StateEntry {
 		entries = q.newErrors(entries, p)
 		switch {
 		case p.sizes[open] > 0:
-			value := string(p.encode(q.level))
+			value := string(p.encode())
 			entries = append(entries, message.StateEntry{Name: q.pageName(p.first), Value: value})
 			q.pages.count(p)
 		case p.stored:
@@ -188,7 +188,7 @@ func (h history) isValid() bool {
 		uint64(h.excused) <= math.MaxUint8 && uint64(h.suspicion) <= suspicionMax
 }
 
-func (p *page) encode(level message.Level) []byte {
+func (p *page) encode() []byte {
 	b := make([]byte, 0, bitmapBytes)
 	for _, word := range p.sets[open] {
 		b = binary.LittleEndian.AppendUint64(b, word)
@@ -197,9 +197,9 @@ func (p *page) encode(level message.Level) []byte {
 		return b
 	}
 	for i := p.sets[open].next(0); i < pageSize; {
-		h, next := slot{p, i}.history().at(level), i+1
+		h, next := slot{p, i}.history(), i+1
 		if h != (history{}) {
-			for next < pageSize && (slot{p, next}).history().at(level) == h {
+			for next < pageSize && (slot{p, next}).history() == h {
 				next++
 			}
 			b = h.appendRun(b, i, next-i)
@@ -323,7 +323,7 @@ func (q *Queue) Lead(epoch int32) {
 // Truncated returns a restored state without what it knows of the offsets from end on, where the
 // log has other records by now. The result has another generation, and replaces this state.
 //
-// It has no locks. Until SetLevel it stores only what a cluster of any level can use.
+// It has no locks.
 func (q *Queue) Truncated(generation uint64, end int64) *Queue {
 	kept := New(q.group, generation, q.leaderEpoch, end)
 	kept.totals = q.totals

@@ -6,8 +6,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
-// Level5 stores more, in places that a reader of Level4 skips. So the backup command of 0.4.0 still
-// reads the state. These values have the names of pages far beyond any frontier:
+// These values extend the header and the pages. The state that release 0.4.0 has stored lacks them.
+// They have the names of pages far beyond any frontier:
 //
 //	errorsFrom + offset     the last error of the record's handler
 //	locksFrom + hash        the length of a member's id, the id, and its leases: beginning, 1 if it
@@ -29,7 +29,7 @@ type moreTotals struct{ cancelled, unschedulable, evicted, oldGapsEndPlusOne int
 // moreTotalsChange appends the value if it has changed.
 func (q *Queue) moreTotalsChange(entries []message.StateEntry) []message.StateEntry {
 	m := moreTotals{q.totals.Cancelled, q.totals.Unschedulable, q.totals.Evicted, q.oldGapsEnd + 1}
-	if q.level < message.Level5 || m == q.storedTotals {
+	if m == q.storedTotals {
 		return entries
 	}
 	q.storedTotals = m
@@ -69,11 +69,8 @@ func (q *Queue) decodeValue(e message.StateEntry) (used bool, err error) {
 	return false, nil
 }
 
-// at returns what a level can store. Level4 gets the nearest of its three reasons.
-func (h history) at(level message.Level) history {
-	if level >= message.Level5 {
-		return h
-	}
+// plain returns what a run without an extension can store, with the nearest of its three reasons.
+func (h history) plain() history {
 	reason := Reason(h.reason)
 	if reason == Cancelled || reason == Purged {
 		reason = Rejected
@@ -82,7 +79,7 @@ func (h history) at(level message.Level) history {
 }
 
 func (h history) appendRun(b []byte, index, length int) []byte {
-	plain := h.at(message.Level4)
+	plain := h.plain()
 	if plain != h {
 		b = appendNumbers(b, 0, 0, 0, 0, h.reason|h.excused<<8|h.suspicion<<16)
 	}

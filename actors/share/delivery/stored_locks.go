@@ -12,7 +12,7 @@ import (
 // storesLease reports whether a lease outlives its leader. Kafka's clients expect to lose their
 // locks then, so in a group that is no queue only those of long jobs do.
 func (q *Queue) storesLease(one *lease) bool {
-	return q.level >= message.Level5 && (one.renewed || q.settings.IsQueue())
+	return one.renewed || q.settings.IsQueue()
 }
 
 // lockChanges appends the values of the members whose locks have changed.

@@ -19,17 +19,20 @@ func (p *planner) lettersOf(q manifest.Queue) string {
 // isPause keeps a run from resuming a queue that an operator has paused.
 func isPause(name string) bool { return name == protocol.QueuePaused }
 
-// staysUnlessNamed also keeps an unchanged file from giving a group other defaults, and from
-// running a deleted queue's finished jobs again.
-func staysUnlessNamed(name string) bool {
-	return isPause(name) || name == setting.Edition || name == protocol.QueueFinishedTopic
+// staysUnlessNamed also keeps an unchanged file from removing the rules that a migration has stored
+// for a group, and from running a deleted queue's finished jobs again.
+func (p *planner) staysUnlessNamed(group string) func(name string) bool {
+	own := p.state.Groups[group].Own
+	return func(name string) bool {
+		return isPause(name) || protocol.IsQueueRule04(name, own[name]) || name == protocol.QueueFinishedTopic
+	}
 }
 
 func (p *planner) planGroups() {
 	for _, g := range p.files.Groups {
 		p.groups[g.Name] = true
 		p.alterGroup(Change{Kind: Group, Name: g.Name, Place: g.Place, Settings: g.Config},
-			wanted{setting.OfGroup, g.Config.Values(), nil, staysUnlessNamed})
+			wanted{setting.OfGroup, g.Config.Values(), nil, p.staysUnlessNamed(g.Name)})
 	}
 	for _, q := range p.files.Queues {
 		p.groups[q.Name] = true
@@ -66,7 +69,7 @@ func (p *planner) planQueue(q manifest.Queue) {
 	if q.Paused != nil && (*q.Paused || isTrue(has.Own[protocol.QueuePaused])) {
 		named[protocol.QueuePaused] = strconv.FormatBool(*q.Paused)
 	}
-	want := wanted{setting.OfGroup, named, declare.GroupDefaults(p.lettersOf(q), named), staysUnlessNamed}
+	want := wanted{setting.OfGroup, named, declare.GroupDefaults(p.lettersOf(q), named), p.staysUnlessNamed(q.Name)}
 	before := len(p.Changes)
 	if len(has.Own) > 0 || has.IsShareGroup {
 		p.alterGroup(Change{Kind: Queue, Name: q.Name, Place: q.Place, Settings: q.GroupConfig}, want)

@@ -19,7 +19,6 @@ import (
 const (
 	letterTopicSetting  = "errors.deadletterqueue.topic.name"
 	takesLettersSetting = "errors.deadletterqueue.group.enable"
-	editionSetting      = "share.edition"
 	// letterHeaderBytes is the room for the headers that a dead letter adds to its job.
 	letterHeaderBytes = 64 << 10
 )
@@ -242,7 +241,7 @@ func (p *plan) addSettings(f *facts, wanted settings) {
 			continue
 		case isWanted:
 			p.compare(kind, f.own, settings{name: value})
-		case (name == protocol.QueuePaused || name == editionSetting) && !f.groupExists:
+		case (name == protocol.QueuePaused || protocol.IsQueueRule04(name, f.own[name])) && !f.groupExists:
 			p.removeLeftover(name)
 		default:
 			kept[name] = f.own[name]

@@ -48,13 +48,6 @@ func Require(ctx context.Context, client *kgo.Client) error {
 	return nil
 }
 
-// IsBelow reports whether a cluster has a lower level than the wanted one. Kafka has no level, so
-// the result is false there.
-func IsBelow(ctx context.Context, to kmsg.Requestor, wanted int16) (bool, error) {
-	level, err := Of(ctx, to)
-	return level > 0 && level < wanted, err
-}
-
 // Of returns a cluster's level, and 0 for Kafka. It returns ErrTooOld below the floor. The request
 // needs no rights.
 func Of(ctx context.Context, to kmsg.Requestor) (int16, error) {

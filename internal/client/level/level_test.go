@@ -20,7 +20,8 @@ type clusterAt int16
 func (c clusterAt) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
 	r := &kmsg.ApiVersionsResponse{}
 	if c > 0 {
-		r.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{Name: "troupe.version", MaxVersionLevel: int16(c)}}
+		r.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{
+			{Name: "troupe.version", MaxVersionLevel: int16(c)}}
 	}
 	return r, nil
 }

@@ -49,8 +49,6 @@ type Environment struct {
 	Users Users
 	// TokenKey is the cluster's secret for delegation tokens, empty if there is none.
 	TokenKey string
-	// RefusesTokens is set if no OAuth token may log in.
-	RefusesTokens bool
 }
 
 // Users has the credentials in the metadata, as image.Image does.

@@ -83,9 +83,6 @@ func (e *oauthExchange) step(env *Environment, message []byte) (outcome, error) 
 	if err != nil {
 		return outcome{}, err
 	}
-	if env.RefusesTokens {
-		return outcome{}, errors.New("OAUTHBEARER: unsigned tokens are not allowed")
-	}
 	bearer, err := e.rules.check(env.Now, token)
 	if err != nil {
 		refusal := &Failure{Text: tokenRefusal(err), Reason: "OAUTHBEARER: " + err.Error()}

@@ -3,8 +3,7 @@
 // A request is a DescribeCluster with a [Query] as JSON in the field protocol.BackupTag, and its
 // response has a [Reply] there. Every query needs the right to alter the cluster.
 //
-// The leaders keep the records of a cut while the backup has a [Hold]. Nodes of 0.3.0 refuse that
-// query, and report no bounds as held.
+// The leaders keep the records of a cut while the backup has a [Hold].
 package cut
 
 import (

@@ -21,9 +21,7 @@ func DefaultRetention(layers setting.Layers) backup.Retention {
 // MetadataOf returns what a backup needs of an image. layers are a node's settings.
 func MetadataOf(img *image.Image, layers setting.Layers) *Metadata {
 	m := &Metadata{Saved: backup.Metadata{Cluster: img.Cluster, NextProducerID: img.NextProducerID(), Retention: DefaultRetention(layers)}}
-	if level := img.RecordedLevel(); level >= message.Level6 {
-		m.Saved.Level = int(level)
-	}
+	m.Saved.Level = int(img.Level())
 	for t := range img.Topics() {
 		if t.Restoring {
 			m.Warnings = append(m.Warnings, fmt.Sprintf("the topic %s is being restored, and is left out", t.Name))

@@ -35,7 +35,7 @@ type Query struct {
 	States []StateStep `json:"states,omitempty"`
 	// Rights asks a source for its Rights. It is the id of the cluster that asks.
 	Rights string `json:"rights,omitempty"`
-	// Accounts and Credentials need feature level 5. Credentials replace the stored ones, and name
+	// Credentials replace the stored ones, and name
 	// each user once.
 	Accounts    *message.NoteAccounts `json:"accounts,omitempty"`
 	Credentials []backup.Credential   `json:"credentials,omitempty"`

@@ -37,7 +37,6 @@ type Status struct {
 }
 
 // Rights asks whether the client will have the rights that its restore needs. It changes nothing.
-// The nodes of release 0.3.0 refuse it with InvalidRequest.
 type Rights struct {
 	// Rules are those that the restore adds before it needs the rights.
 	Rules []message.ACL `json:"rules,omitempty"`
@@ -102,7 +101,7 @@ type State struct {
 }
 
 // Share stores values of a share group whose topic is being restored, and adds the topic to that
-// group. It needs feature level 4.
+// group.
 type Share struct {
 	Topic     string `json:"topic"`
 	Source    string `json:"source"`
@@ -152,11 +151,11 @@ type Cluster struct {
 	FirstAdministrator string `json:"first_administrator,omitempty"`
 	// AllowsByDefault is allow.everyone.if.no.acl.found.
 	AllowsByDefault bool `json:"allows_by_default,omitempty"`
-	// HasShareGroups: its feature level allows a Share.
+	// HasShareGroups and HasLevel5 are always set. The restore command of the previous release
+	// reads them.
 	HasShareGroups bool `json:"has_share_groups,omitempty"`
-	// HasLevel5: it takes the settings and the share groups' state of that feature level.
-	HasLevel5 bool `json:"has_level5,omitempty"`
-	// Level is the feature level in force. Releases before 0.6.0 do not report it.
+	HasLevel5      bool `json:"has_level5,omitempty"`
+	// Level is the feature level in force.
 	Level message.Level `json:"level,omitempty"`
 	// Topics are those that are not internal, by name.
 	Topics map[string]Existing `json:"topics"`

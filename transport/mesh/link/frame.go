@@ -40,7 +40,8 @@ type Frame struct {
 	Node       message.NodeID // the sender
 	// From is the sender's session, To the receiver's as the sender knows it from this lane.
 	From, To SessionID
-	// Sequence numbers the data frames of this lane and session, from 1.
+	// Sequence numbers the data frames of this lane and session, from 1. A hello has Self.Level
+	// in its place, where earlier releases ignore it.
 	Sequence uint64
 	// Credit is how many bytes of data the receiver may send in this session in all, per lane.
 	Credit [Lanes]uint64

@@ -10,7 +10,7 @@
 //	 8  node that sends (4)
 //	12  from: the sender's session id = incarnation (16), session (8)
 //	36  to: the receiver's session id
-//	60  sequence (8)
+//	60  sequence (8); in a hello the sender's feature level, or 0 up to release 0.7.0
 //	68  credit on the control lane (8)
 //	76  credit on the bulk lane (8)
 //	84  size of the cluster's id (1), zeros (3)
@@ -110,7 +110,8 @@ type Self struct {
 	Cluster      string
 	Node         message.NodeID
 	Incarnation  message.TopicID
-	HelloPayload []byte // sent to the peer with every hello; the link does not interpret it
+	Level        message.Level // of the owner's release
+	HelloPayload []byte        // sent to the peer with every hello; the link does not interpret it
 }
 
 // Link is this node's end of the link to one peer.
@@ -119,9 +120,10 @@ type Link struct {
 	owner  Self
 
 	state         State
-	breakReason   string    // set while the link is Broken
-	self          SessionID // sent in every frame
-	peer          SessionID // of the peer's session, once known
+	breakReason   string        // set while the link is Broken
+	self          SessionID     // sent in every frame
+	peer          SessionID     // of the peer's session, once known
+	peerLevel     message.Level // from the hello of that session
 	lanes         [Lanes]lane
 	openingSince  time.Time // when the state became Opening
 	lastHello     time.Time // when the last hello was scheduled
@@ -144,6 +146,7 @@ func (l *Link) startSession(s State) {
 	l.state = s
 	l.breakReason = ""
 	l.peer = SessionID{}
+	l.peerLevel = 0
 	l.hasDropped = false
 	l.peerSaidHello = false
 	l.self.Session++
@@ -159,6 +162,9 @@ func (l *Link) State() State { return l.state }
 
 // Session is the number of this end's current session.
 func (l *Link) Session() uint64 { return l.self.Session }
+
+// PeerLevel is the feature level of the peer's release; 0 until a hello has reported one.
+func (l *Link) PeerLevel() message.Level { return l.peerLevel }
 
 // InSession reports whether a frame belongs to the current sessions of both ends.
 func (l *Link) InSession(f *Frame) bool { return f.To == l.self && f.From == l.peer }
@@ -290,6 +296,7 @@ func (l *Link) NextFrame(on message.Lane, now time.Time, p *FrameBuffers) bool {
 	}
 	lane := &l.lanes[on]
 	f := Frame{Kind: Hello, Lane: on, Cluster: l.owner.Cluster, Node: l.owner.Node, From: l.self, To: lane.peer, WantsHello: !lane.confirmed}
+	f.Sequence = uint64(l.owner.Level)
 	for i := range l.lanes {
 		f.Credit[i] = l.lanes[i].grantedCredit
 	}
@@ -410,6 +417,7 @@ func (l *Link) learnSession(f *Frame) bool {
 		return false // the connected process keeps the node id until it is lost or silent
 	}
 	l.peer = f.From
+	l.peerLevel = message.Level(f.Sequence)
 	for i := range l.lanes {
 		l.lanes[i].peer = SessionID{}
 		l.lanes[i].confirmed = false

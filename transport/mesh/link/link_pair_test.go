@@ -40,7 +40,8 @@ func newLinkPair(t testing.TB) *linkPair {
 func (s *linkPair) restart(i int) {
 	e := s.ends[i]
 	e.incarnation++
-	e.link = New(Self{"c", message.NodeID(i), message.TopicID{0: byte(i + 1), 1: e.incarnation}, []byte(e.name)}, smallLimits)
+	e.link = New(Self{"c", message.NodeID(i), message.TopicID{0: byte(i + 1), 1: e.incarnation},
+		message.NewestLevel, []byte(e.name)}, smallLimits)
 	e.got = [Lanes][]uint64{}
 	e.wires = [Lanes][][]byte{}
 }

@@ -11,7 +11,7 @@
 //
 // These get no notice, and wait for an expired pull or a missed heartbeat:
 //
-//   - clients of a leaf node, or of a node with release 0.4.0 or earlier;
+//   - clients of a leaf node;
 //   - watchers that have reconnected since they created their consumer, or that subscribe only
 //     after creating it;
 //   - Messages of an ordered consumer with a name prefix of your own;
@@ -32,8 +32,6 @@ type Wait struct {
 	IsPush bool
 	// IsEarly is set if the request has reached Leader before its announcement was handled.
 	IsEarly bool
-	// IsUnrouted is set if no other node took the stream's pulls. Only Unannounced needs it.
-	IsUnrouted bool
 }
 
 // Beyond these limits a wait is not kept, and its client relies on its own timeout.
@@ -113,28 +111,11 @@ func (t *Table) remove(e *entry) {
 	}
 }
 
-// Streams returns the names of those with waits.
-func (t *Table) Streams() (names []string) {
-	for name := range t.byStream {
-		names = append(names, name)
-	}
-	return names
-}
-
 // Announced returns the waits that a leader which has just begun to serve cannot have received.
-func (t *Table) Announced(l Leader) []Wait {
-	return t.takeLost(l, func(w *Wait) bool { return !w.IsEarly || w.Leader != l })
-}
-
-// Unannounced is Announced for a leader of an earlier release, which has begun at an unknown time.
-func (t *Table) Unannounced(l Leader) []Wait {
-	return t.takeLost(l, func(w *Wait) bool { return w.IsUnrouted || w.Leader != l })
-}
-
-// takeLost removes lost pulls. A push consumer stays, since its creation may have waited for l.
-func (t *Table) takeLost(l Leader, isLost func(*Wait) bool) (lost []Wait) {
+// It removes the pulls. A push consumer stays, since its creation may have waited for l.
+func (t *Table) Announced(l Leader) (lost []Wait) {
 	for e := range t.byStream[l.Stream] {
-		if !isLost(&e.Wait) {
+		if e.IsEarly && e.Leader == l {
 			e.IsEarly = false
 			continue
 		}

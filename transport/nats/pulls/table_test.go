@@ -8,25 +8,20 @@ import (
 func TestLostWaits(t *testing.T) {
 	old, next := Leader{"s", 1, 4}, Leader{"s", 2, 5}
 	for name, c := range map[string]struct {
-		wait                   Wait
-		announced, unannounced int
+		wait      Wait
+		announced int
 	}{
-		"at the old leader":       {Wait{Leader: old}, 1, 1},
-		"early at the old leader": {Wait{Leader: old, IsEarly: true}, 1, 1},
-		"without responders":      {Wait{Leader: next, IsUnrouted: true}, 1, 1},
-		"while the next loads":    {Wait{Leader: next}, 1, 0},
-		"early at the next":       {Wait{Leader: next, IsEarly: true}, 0, 0},
-		"another stream":          {Wait{Leader: Leader{"other", 1, 4}}, 0, 0},
-		"a push consumer":         {Wait{Leader: old, IsPush: true}, 1, 1},
+		"at the old leader":       {Wait{Leader: old}, 1},
+		"early at the old leader": {Wait{Leader: old, IsEarly: true}, 1},
+		"while the next loads":    {Wait{Leader: next}, 1},
+		"early at the next":       {Wait{Leader: next, IsEarly: true}, 0},
+		"another stream":          {Wait{Leader: Leader{"other", 1, 4}}, 0},
+		"a push consumer":         {Wait{Leader: old, IsPush: true}, 1},
 	} {
-		var a, b Table
-		a.Note(&Client{}, &Inbox{}, c.wait)
-		b.Note(&Client{}, &Inbox{}, c.wait)
-		if lost := a.Announced(next); len(lost) != c.announced {
+		var table Table
+		table.Note(&Client{}, &Inbox{}, c.wait)
+		if lost := table.Announced(next); len(lost) != c.announced {
 			t.Errorf("%s: lost with an announcement: %v", name, lost)
-		}
-		if lost := append(b.Unannounced(next), b.Unannounced(next)...); len(lost) != c.unannounced {
-			t.Errorf("%s: lost without an announcement: %v", name, lost)
 		}
 	}
 }
@@ -55,7 +50,7 @@ func TestWaitsAreBounded(t *testing.T) {
 	for i := range inboxes {
 		table.Forget(&inboxes[i])
 	}
-	if table.bytes != 0 || clients[0].bytes != 0 || len(table.Streams()) != 0 {
+	if table.bytes != 0 || clients[0].bytes != 0 || len(table.byStream) != 0 {
 		t.Errorf("%d bytes are left", table.bytes)
 	}
 }

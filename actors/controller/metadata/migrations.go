@@ -1,0 +1,40 @@
+package metadata
+
+import (
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+)
+
+// riseRecords returns the records that migrate the metadata to a higher feature level, and record
+// that level. They must be committed in one entry, since each migration reads the level before.
+func riseRecords(img *image.Image, to message.Level) []message.MetadataRecord {
+	records := append(featureRecords(img, to), editionRecords(img)...)
+	return append(records, &message.FeatureRecord{Name: message.LevelFeature, Level: int16(to)})
+}
+
+// groupProtocolsLevel is the level from which metadata has the features of share groups and streams
+// groups. At that level and above, an operator may have switched them off.
+const groupProtocolsLevel = 4
+
+// featureRecords gives a cluster the features of a new one.
+func featureRecords(img *image.Image, to message.Level) (records []message.MetadataRecord) {
+	for _, name := range []string{message.ShareVersionFeature, message.StreamsVersionFeature} {
+		if img.RecordedLevel() < groupProtocolsLevel && img.Feature(name) == 0 {
+			records = append(records, &message.FeatureRecord{Name: name, Level: 1})
+		}
+	}
+	replicated := &message.FeatureRecord{Name: message.ReplicatedFeature, Gone: true}
+	if to < message.Level8 {
+		replicated = &message.FeatureRecord{Name: message.ReplicatedFeature, Level: message.ReplicatedFeatureLevel}
+	}
+	return append(records, replicated)
+}
+
+// editionRecords replaces the editions of queues by ordinary settings.
+func editionRecords(img *image.Image) (records []message.MetadataRecord) {
+	for group, own := range img.Configured(message.ResourceGroup) {
+		of := message.Resource{Kind: message.ResourceGroup, Name: group}
+		records = append(records, configChanges(of, img.StoredGroupConfig(group), own)...)
+	}
+	return records
+}
