@@ -87,6 +87,7 @@ func (c *conductor) run(ctx context.Context) {
 			})
 		})
 	}
+	parts.Go(func() { c.sealStoredLogin(ctx) })
 	every(watchInterval, c.watcher.wake, "the progress is not saved", c.watcher.watch)
 	every(topicsInterval, c.topics.wake, topicsProblem, func(ctx context.Context, m *image.Mirror) error {
 		switch m.State {

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"cmp"
+	"context"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/pbkdf2"
@@ -13,6 +14,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/format/jaas"
 	"github.com/troupe-broker/troupe/internal/protocol"
@@ -54,6 +56,28 @@ func (n *Node) encode(d protocol.MirrorDefinition) (string, error) {
 	}
 	stored, err := json.Marshal(d)
 	return string(stored), err
+}
+
+// sealStoredLogin encrypts a login that was stored without a key, or by an older release. After a
+// failure the next conductor tries again.
+func (l *link) sealStoredLogin(ctx context.Context) {
+	secret, err := l.node.sealingKey(l.Source)
+	var sealed string
+	if secret != "" && err == nil {
+		sealed, err = l.node.encode(l.MirrorDefinition)
+	}
+	if sealed != "" && err == nil {
+		err = insist(ctx, func() error {
+			return l.change(ctx, func(q *message.SetMirror) bool {
+				isUnchanged := q.Mirror.Definition == l.stored
+				q.Mirror.Definition = sealed
+				return isUnchanged
+			})
+		})
+	}
+	if err != nil && ctx.Err() == nil {
+		l.node.Log.Warn("a mirror's login stays unencrypted", "mirror", l.name, "err", err)
+	}
 }
 
 // sealingKey returns the secret for a source; empty if it is stored as it is.

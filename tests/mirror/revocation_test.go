@@ -52,6 +52,22 @@ func TestAReplacedOrDeletedPasswordLeavesAllFiles(t *testing.T) {
 	west.awaitStored(second, false)
 }
 
+// A cluster from before release 0.7.0 has such logins, and its operator has chosen nothing.
+func TestAStoredPlainLoginIsEncrypted(t *testing.T) {
+	t.Parallel()
+	const password, encrypts = "a-stored-password", "mirror.login.encryption.enable"
+	east, west := newSecureRegion(t), newRegion(t, 1, "disk.reserve.bytes=1048576", "cluster.secret=a-secret")
+	west.troupe("config", "set", "broker", "default", encrypts+"=false")
+	east.allowCopying()
+	west.mirror(east.addUser("copier", password))
+	west.awaitStored(password, true)
+	west.troupe("config", "set", "broker", "default", encrypts+"=true")
+	west.restart()
+	west.awaitStored(password, false)
+	east.fill("orders", 1)
+	west.awaitCopy(east, "orders")
+}
+
 func TestRevocationsThatSpareAMovedUserAreReported(t *testing.T) {
 	t.Parallel()
 	const password = "a-long-password"
