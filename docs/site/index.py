@@ -13,8 +13,6 @@ import sys
 from html.parser import HTMLParser
 from pathlib import Path
 
-from moves import site_name
-
 CHECKOUT = Path(__file__).resolve().parents[2]
 # The headings of docs/README.md whose pages rank below the guides.
 SECONDARY = re.compile(
@@ -22,6 +20,10 @@ SECONDARY = re.compile(
 )
 LISTED_PAGE = re.compile(r"^- \[(?P<label>.+?)\]\((?P<name>\w[\w/-]*\.md)\)(?P<summary>.*)", re.M)
 HEADINGS = {"h1", "h2", "h3", "h4"}
+
+
+def site_name(page):
+    return page.replace("README.md", "index.md").removesuffix(".md") + ".html"
 
 
 class Page(HTMLParser):

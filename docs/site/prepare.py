@@ -12,8 +12,6 @@ import sys
 import textwrap
 from pathlib import Path
 
-from moves import MOVES
-
 DOCS = Path(__file__).resolve().parents[1]
 CHECKOUT = DOCS.parent
 PUBLISHED = {".md", ".png", ".svg"}
@@ -80,7 +78,7 @@ def from_github(text):
 
 
 def copy_pages(to):
-    waiting = [page for page in DOCS.rglob("*.md") if site_path(page).as_posix() not in MOVES]
+    waiting = list(DOCS.rglob("*.md"))
     while waiting:
         file = waiting.pop()
         copy = to / site_path(file)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path"
 	"regexp"
 	"slices"
@@ -23,13 +24,33 @@ var (
 	notInAnchor = regexp.MustCompile(`[^\pL\pN _-]`)
 )
 
+// namedFile matches the path of a file of the manual, with an optional anchor.
+const namedFile = `docs/[a-zA-Z0-9/_-]+\.(md|svg|png|json)(#[a-z0-9_-]+)?`
+
 // TestLinksLeadSomewhere checks the relative links and the anchors of every page in the repository.
 func TestLinksLeadSomewhere(t *testing.T) {
-	repository := withoutPointers{os.DirFS("../.."), readMoves(t)}
+	repository := os.DirFS("../..")
 	for _, page := range pagesIn(t, "*") {
 		name := strings.TrimPrefix(page, "../../")
 		for _, target := range brokenLinks(t, repository, name) {
 			t.Errorf("%s links to %s, which does not exist", name, target)
+		}
+	}
+}
+
+// TestNamedPagesExist checks the paths in help, errors, comments, scripts and all other files.
+func TestNamedPagesExist(t *testing.T) {
+	// The two excluded tests invent a page.
+	out, err := exec.Command("git", "-C", "../..", "grep", "--no-index", "--exclude-standard", "-IonE", namedFile,
+		"--", ":!tests/ci/plan_test.go", ":!tests/manual/links_test.go").Output()
+	if err != nil {
+		t.Fatalf("git grep found no paths: %v", err)
+	}
+	repository := os.DirFS("../..")
+	for line := range strings.Lines(string(out)) {
+		place, target, _ := strings.Cut(strings.TrimSpace(line), ":docs/")
+		if file, anchor, _ := strings.Cut(target, "#"); !exists(t, repository, "docs/"+file, anchor) {
+			t.Errorf("%s names docs/%s, which does not exist", place, target)
 		}
 	}
 }

@@ -52,11 +52,10 @@ func filesIn(t *testing.T, patterns ...string) (files []string) {
 	return files
 }
 
-// pagesIn returns the Markdown files of filesIn, without the pointers to moved pages.
+// pagesIn returns the Markdown files of filesIn.
 func pagesIn(t *testing.T, patterns ...string) []string {
-	moves := readMoves(t)
 	pages := slices.DeleteFunc(filesIn(t, patterns...), func(name string) bool {
-		return filepath.Ext(name) != ".md" || moves[strings.TrimPrefix(name, docsDir)] != ""
+		return filepath.Ext(name) != ".md"
 	})
 	if len(pages) == 0 {
 		t.Fatalf("%q have no pages", patterns)
@@ -113,11 +112,9 @@ func TestSiteHasEveryPage(t *testing.T) {
 			t.Errorf("%s needs a network for %s", name, remote)
 		}
 	}
-	checkRedirects(t, site)
 	t.Cleanup(browser.Close)
 	base := (&url.URL{Scheme: "file", Path: site + "/"}).String()
 	t.Run("search", func(t *testing.T) { checkSearch(t, base) })
-	t.Run("fragment", func(t *testing.T) { checkRedirectKeepsFragment(t, base) })
 }
 
 func TestBrokenLinksFailTheSite(t *testing.T) {
