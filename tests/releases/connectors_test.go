@@ -62,7 +62,8 @@ type systems struct {
 }
 
 func startSystems(t *testing.T, program, dir string) *systems {
-	s := &systems{broker: startBroker(t, program, filepath.Join(dir, "data")), files: filepath.Join(dir, "files"), webhook: freeAddress(t)}
+	s := &systems{broker: startBroker(t, program, filepath.Join(dir, "data")), files: filepath.Join(dir, "files"),
+		webhook: freeAddress(t, localHost)}
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // a part would fail the comparison
 		s.mu.Lock()

@@ -26,9 +26,7 @@ func (n *node) fill(t *testing.T) {
 	produce(t, n.clients(t), numbered("deleted", 0))
 	_, err := admin.DeleteTopic(t.Context(), "deleted")
 	must(t, err)
-	altered, err := admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "message.max.bytes", Value: new("2000000")}})
-	must(t, err)
-	must(t, altered[0].Err)
+	n.setClusterSetting(t)
 	if n.level >= 2 {
 		fillAccess(t, admin)
 		n.fillStreams(t)
@@ -36,6 +34,14 @@ func (n *node) fill(t *testing.T) {
 	if n.level >= 3 {
 		n.fillRegistry(t)
 	}
+}
+
+// setClusterSetting stores the only setting that a fixture has for all nodes.
+func (n *node) setClusterSetting(t *testing.T) {
+	change := []kadm.AlterConfig{{Name: "message.max.bytes", Value: new("2000000")}}
+	altered, err := kadm.NewClient(n.clients(t)).AlterBrokerConfigs(t.Context(), change)
+	must(t, err)
+	must(t, altered[0].Err)
 }
 
 // fillMore adds records, and commits the offsets of a group without members.

@@ -33,7 +33,7 @@ func TestMirror(t *testing.T) {
 			produce(t, source.NewClient(t), numbered(topic, 0), numbered(topic, 1), numbered(topic, 2))
 		}
 		troupe(t, source, "queue reset workers --topic jobs --to start")
-		takeJob(t, source, "workers", "accept", "value-0")
+		withoutLogins(source).takeJob(t, "workers", "accept", "value-0")
 		troupe(t, target, "mirror create east --exclude-topics excluded --from "+sourceAddress)
 		copyOrders(t, source, target, 10)
 		troupe(t, target, "mirror promote east --topic promoted --quiet-for 100ms --yes")
@@ -57,7 +57,7 @@ func TestMirror(t *testing.T) {
 		go relay(listener, source.Addr)
 		from.createTopic(t, "later", 1)
 		produce(t, from(t), numbered("later", 0))
-		takeJob(t, source, "workers", "accept", "value-1")
+		withoutLogins(source).takeJob(t, "workers", "accept", "value-1")
 		copyOrders(t, source, target, 20)
 		troupe(t, target, "mirror verify east --topic orders")
 		troupe(t, target, "mirror promote east --quiet-for 100ms --yes")
@@ -67,7 +67,7 @@ func TestMirror(t *testing.T) {
 		equal(t, "promoted", to.values(t, "promoted"), append(from.values(t, "promoted"), "value-3"))
 		equal(t, "later", to.values(t, "later"), []string{"value-0"})
 		equal(t, "excluded", to.values(t, "excluded"), nil)
-		takeJob(t, target, "workers", "accept", "value-2")
+		withoutLogins(target).takeJob(t, "workers", "accept", "value-2")
 		checkLog(t, source.Log()+target.Log())
 	})
 }

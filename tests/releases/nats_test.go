@@ -26,7 +26,8 @@ func (n *node) jetStream(t *testing.T) jetstream.JetStream {
 // five, and acknowledges all but the third. A bucket gets a key with a history, and a deleted one.
 func (n *node) fillStreams(t *testing.T) {
 	ctx, js := t.Context(), n.jetStream(t)
-	stream, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: "events", Subjects: []string{"events.>"}, Description: "a stream", MaxMsgs: 1000})
+	stream, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: "events", Subjects: []string{"events.>"},
+		Description: "a stream", MaxMsgs: 1000, Replicas: n.streamReplicas})
 	must(t, err)
 	for i := 1; i <= 10; i++ {
 		_, err := js.PublishMsg(ctx, &nats.Msg{Subject: fmt.Sprint("events.", i%3), Data: fmt.Append(nil, i), Header: nats.Header{"Number": {fmt.Sprint(i)}}})
@@ -42,7 +43,7 @@ func (n *node) fillStreams(t *testing.T) {
 			must(t, m.DoubleAck(ctx))
 		}
 	}
-	bucket, err := js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "users", History: 2})
+	bucket, err := js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "users", History: 2, Replicas: n.streamReplicas})
 	must(t, err)
 	for i, key := range []string{"anna", "ben", "anna", "anna", "cleo"} {
 		_, err := bucket.PutString(ctx, key, fmt.Sprint("value-", i))

@@ -32,24 +32,54 @@ type node struct {
 	clients
 	level    int
 	registry string
+	// streamReplicas is the number of replicas of new streams and buckets; 0 means one.
+	streamReplicas int
+	// bootstrap is the address or the properties file with which commands reach the node.
+	bootstrap string
 }
 
 func startNode(t *testing.T, program, data string, level int, settings ...string) *node {
-	addresses, err := freeport.Find(2)
-	must(t, err)
-	n := &node{level: level, registry: addresses[1]}
+	n := newNode(t, program, data, localHost, level, settings...)
+	n.Start()
+	return n
+}
+
+// newNode prepares a node whose ports for clients are on a host.
+func newNode(t *testing.T, program, data, host string, level int, settings ...string) *node {
+	n := &node{level: level, registry: freeAddress(t, host)}
+	nats := freeAddress(t, host)
 	if level >= 2 {
-		settings = append(settings, "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT", "nats.listener="+addresses[0],
+		settings = append(settings, "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT", "nats.listener="+nats,
 			"nats.security.protocol=SASL_PLAINTEXT", "sasl.enabled.mechanisms=SCRAM-SHA-512", "authorizer.class.name=acl", "super.users=User:admin",
 			`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password="`+password+`";`)
 	}
 	if level >= 3 {
 		settings = append(settings, "registry.listener="+n.registry, "registry.security.protocol=SASL_PLAINTEXT")
 	}
-	n.Broker = startBroker(t, program, data, settings...)
-	n.NATS = addresses[0]
+	n.Broker = newBroker(t, program, data, settings...)
+	n.Addr = freeAddress(t, host)
+	n.NATS = nats
 	n.clients = n.clientsOf("admin")
+	n.bootstrap = n.Addr
+	if level >= 2 {
+		n.bootstrap = filepath.Join(t.TempDir(), "client.properties")
+		properties := "bootstrap.servers=" + n.Addr + "\nsecurity.protocol=SASL_PLAINTEXT\n" +
+			"sasl.mechanism=SCRAM-SHA-512\nsasl.username=admin\nsasl.password=" + password + "\n"
+		must(t, os.WriteFile(n.bootstrap, []byte(properties), 0o600))
+	}
 	return n
+}
+
+// withoutLogins returns a broker that has no logins as a node.
+func withoutLogins(b *broker.Broker) *node {
+	return &node{Broker: b, clients: b.NewClient, bootstrap: b.Addr}
+}
+
+func freeAddress(t *testing.T, host string) string {
+	addresses, err := freeport.Find(1)
+	must(t, err)
+	_, port, _ := strings.Cut(addresses[0], ":")
+	return host + ":" + port
 }
 
 func (n *node) clientsOf(user string) clients {
@@ -64,10 +94,7 @@ func (n *node) clientsOf(user string) clients {
 // run runs a command of the node's own program in a directory, as the administrator.
 func (n *node) run(t *testing.T, dir string, args ...string) {
 	t.Helper()
-	properties := filepath.Join(t.TempDir(), "client.properties")
-	must(t, os.WriteFile(properties, []byte("bootstrap.servers="+n.Addr+"\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\n"+
-		"sasl.username=admin\nsasl.password="+password+"\n"), 0o600))
-	command := broker.Command(t, append(args, "-b", properties)...)
+	command := broker.Command(t, append(args, "-b", n.bootstrap)...)
 	command.Path = cmp.Or(n.Program, command.Path)
 	command.Dir = dir
 	if out, err := command.CombinedOutput(); err != nil {

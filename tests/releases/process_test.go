@@ -54,13 +54,19 @@ func (p *process) stop(t *testing.T) {
 	checkLog(t, p.output())
 }
 
-// troupe runs a command of a broker's own program against it, and returns the standard output. The
-// command has the words of line and then args, and must succeed within a minute.
+// troupe is [node.troupe] for a broker without logins.
 func troupe(t *testing.T, b *broker.Broker, line string, args ...string) string {
 	t.Helper()
+	return withoutLogins(b).troupe(t, line, args...)
+}
+
+// troupe runs a command of the node's own program against it, and returns the standard output. The
+// command has the words of line and then args, and must succeed within a minute.
+func (n *node) troupe(t *testing.T, line string, args ...string) string {
+	t.Helper()
 	var out, log strings.Builder
-	command := broker.Command(t, slices.Concat(strings.Fields(line), args, []string{"-b", b.Addr})...)
-	command.Path = cmp.Or(b.Program, command.Path)
+	command := broker.Command(t, slices.Concat(strings.Fields(line), args, []string{"-b", n.bootstrap})...)
+	command.Path = cmp.Or(n.Program, command.Path)
 	command.Stdout = &out
 	command.Stderr = &log
 	must(t, command.Start())

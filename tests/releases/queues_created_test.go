@@ -14,34 +14,34 @@ import (
 // cancelled job and a protected topic.
 func TestCreatedQueue(t *testing.T) {
 	write := func(t *testing.T, _ release, dir string) {
-		b := startBroker(t, *recordProgram, filepath.Join(dir, "data"), smallQueues)
-		troupe(t, b, "queue create jobs --partitions 1 --topic-config deletion.protection=true "+
+		n := withoutLogins(startBroker(t, *recordProgram, filepath.Join(dir, "data"), smallQueues))
+		n.troupe(t, "queue create jobs --partitions 1 --topic-config deletion.protection=true "+
 			"--config share.delay.max.ms="+centuryMillis)
-		produce(t, b.NewClient(t), job("a", "delayed", "troupe-delay-ms=P30000D"), job("b", "accepted"),
+		produce(t, n.clients(t), job("a", "delayed", "troupe-delay-ms=P30000D"), job("b", "accepted"),
 			job("c", "cancelled"), job("d", "ready"))
-		takeJob(t, b, "jobs", "accept", "accepted")
-		troupe(t, b, "queue cancel jobs jobs/0@2")
-		awaitDeadLetters(t, b, "cancelled")
-		troupe(t, b, "queue pause jobs")
-		saveExpected(t, dir, map[string][]string{"jobs": unfinishedJobs(t, b, "jobs")})
-		stop(t, b)
+		n.takeJob(t, "jobs", "accept", "accepted")
+		n.troupe(t, "queue cancel jobs jobs/0@2")
+		n.awaitDeadLetters(t, "cancelled")
+		n.troupe(t, "queue pause jobs")
+		saveExpected(t, dir, map[string][]string{"jobs": n.unfinishedJobs(t, "jobs")})
+		stop(t, n.Broker)
 	}
 	withFixture(t, "created-queue", 5, write, func(t *testing.T, _ release, dir string) {
-		b := startBroker(t, thisProgram, filepath.Join(dir, "data"), smallQueues)
+		n := withoutLogins(startBroker(t, thisProgram, filepath.Join(dir, "data"), smallQueues))
 		want := loadExpected(t, dir)["jobs"]
-		await(t, "the jobs", func() string { return difference(unfinishedJobs(t, b, "jobs"), want) })
-		if out := troupe(t, b, "queue list"); !strings.Contains(strings.ToLower(out), "paused") {
+		await(t, "the jobs", func() string { return difference(n.unfinishedJobs(t, "jobs"), want) })
+		if out := n.troupe(t, "queue list"); !strings.Contains(strings.ToLower(out), "paused") {
 			t.Errorf("the queue is not paused:\n%s", out)
 		}
-		if _, err := kadm.NewClient(b.NewClient(t)).DeleteTopic(t.Context(), "jobs"); err == nil {
+		if _, err := kadm.NewClient(n.clients(t)).DeleteTopic(t.Context(), "jobs"); err == nil {
 			t.Fatal("the protected topic was deleted")
 		}
-		troupe(t, b, "queue resume jobs")
-		takeJob(t, b, "jobs", "accept", "ready")
+		n.troupe(t, "queue resume jobs")
+		n.takeJob(t, "jobs", "accept", "ready")
 		// A cancelled job is not redriven.
-		troupe(t, b, "queue redrive jobs")
-		produce(t, b.NewClient(t), job("e", "new"))
-		takeJob(t, b, "jobs", "accept", "new")
-		checkLog(t, b.Log())
+		n.troupe(t, "queue redrive jobs")
+		produce(t, n.clients(t), job("e", "new"))
+		n.takeJob(t, "jobs", "accept", "new")
+		checkLog(t, n.Log())
 	})
 }

@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/troupe-broker/troupe/tests/broker"
 )
 
 const (
@@ -37,33 +35,33 @@ var queueSettings = map[string][]string{
 // TestQueues continues the share groups of a release after a stop, a kill and a restore.
 func TestQueues(t *testing.T) {
 	write := func(t *testing.T, _ release, dir string) {
-		b := startBroker(t, *recordProgram, filepath.Join(dir, "stopped"), smallQueues)
-		fillQueues(t, b)
-		lists := describeQueues(t, b)
-		b.Kill()
-		must(t, os.CopyFS(filepath.Join(dir, "killed"), os.DirFS(b.Data)))
-		b.Start()
-		checkLists(t, describeQueues(t, b), lists)
-		stop(t, b)
+		n := withoutLogins(startBroker(t, *recordProgram, filepath.Join(dir, "stopped"), smallQueues))
+		n.fillQueues(t)
+		lists := n.describeQueues(t)
+		n.Kill()
+		must(t, os.CopyFS(filepath.Join(dir, "killed"), os.DirFS(n.Data)))
+		n.Start()
+		checkLists(t, n.describeQueues(t), lists)
+		stop(t, n.Broker)
 		saveExpected(t, dir, lists)
 
 		// A copy makes the backup, since the node stores the backup's path.
-		b.Data = t.TempDir()
-		must(t, os.CopyFS(b.Data, os.DirFS(filepath.Join(dir, "stopped"))))
-		b.Start()
-		troupe(t, b, "backup create", filepath.Join(dir, "backups"))
+		n.Data = t.TempDir()
+		must(t, os.CopyFS(n.Data, os.DirFS(filepath.Join(dir, "stopped"))))
+		n.Start()
+		n.troupe(t, "backup create", filepath.Join(dir, "backups"))
 	}
 	withFixture(t, "queues", 4, write, func(t *testing.T, _ release, dir string) {
 		for _, data := range []string{"stopped", "killed", "restored"} {
 			t.Run(data, func(t *testing.T) {
 				t.Parallel()
-				b := startBroker(t, thisProgram, filepath.Join(dir, data), smallQueues)
+				n := withoutLogins(startBroker(t, thisProgram, filepath.Join(dir, data), smallQueues))
 				if data == "restored" {
-					troupe(t, b, "restore", filepath.Join(dir, "backups"))
+					n.troupe(t, "restore", filepath.Join(dir, "backups"))
 				}
-				checkLists(t, describeQueues(t, b), loadExpected(t, dir))
-				checkQueuesWork(t, b)
-				checkLog(t, b.Log())
+				checkLists(t, n.describeQueues(t), loadExpected(t, dir))
+				n.checkQueuesWork(t)
+				checkLog(t, n.Log())
 			})
 		}
 	})
@@ -80,62 +78,61 @@ func job(key, value string, headers ...string) *kgo.Record {
 }
 
 // takeJob has a group accept, release or reject its next job, which must have a certain value.
-func takeJob(t *testing.T, b *broker.Broker, group, ack, want string) {
+func (n *node) takeJob(t *testing.T, group, ack, want string) {
 	t.Helper()
-	if got := troupe(t, b, "consume jobs --count 1 --queue "+group+" --ack "+ack); got != want {
+	if got := n.troupe(t, "consume jobs --count 1 --queue "+group+" --ack "+ack); got != want {
 		t.Fatalf("%s got the job %q, want %q", group, got, want)
 	}
 }
 
 // fillQueues leaves a job in each state, and names it after that. The first job stays unfinished in
 // both groups, so a start offset alone cannot show which others are finished.
-func fillQueues(t *testing.T, b *broker.Broker) {
-	c := clients(b.NewClient)
-	c.createTopic(t, "jobs", 1)
-	c.createTopic(t, "dlq.jobs", 1, "errors.deadletterqueue.group.enable", "true")
+func (n *node) fillQueues(t *testing.T) {
+	n.createTopic(t, "jobs", 1)
+	n.createTopic(t, "dlq.jobs", 1, "errors.deadletterqueue.group.enable", "true")
 	for group, settings := range queueSettings {
-		troupe(t, b, "config set group "+group, settings...)
-		troupe(t, b, "queue reset "+group+" --topic jobs --to start")
+		n.troupe(t, "config set group "+group, settings...)
+		n.troupe(t, "queue reset "+group+" --topic jobs --to start")
 	}
-	troupe(t, b, "config set group retries share.delay.max.ms=0") // or 0.5.0 obeys delays
-	produce(t, c(t), job("a", "delayed", "troupe-deliver-at=2110-01-01T00:00:00Z"), job("a", "blocked"),
+	n.troupe(t, "config set group retries share.delay.max.ms=0") // or 0.5.0 obeys delays
+	produce(t, n.clients(t), job("a", "delayed", "troupe-deliver-at=2110-01-01T00:00:00Z"), job("a", "blocked"),
 		job("b", "expired", "troupe-ttl-ms=1"), job("c", "accepted", "troupe-priority=malformed"),
 		job("d", "rejected"), job("e", "exhausted"), job("f", "released"), job("g", "ready"))
-	takeJob(t, b, "workers", "accept", "accepted")
-	takeJob(t, b, "workers", "reject", "rejected")
-	awaitDeadLetters(t, b, "expired", "rejected")
-	troupe(t, b, "queue redrive workers --reason rejected")
-	takeJob(t, b, "workers", "release", "exhausted")
-	takeJob(t, b, "workers", "release", "exhausted")
-	awaitDeadLetters(t, b, "expired", "rejected", "exhausted")
-	takeJob(t, b, "workers", "release", "released")
-	produce(t, c(t), job("h", "urgent", "troupe-priority=9"))
+	n.takeJob(t, "workers", "accept", "accepted")
+	n.takeJob(t, "workers", "reject", "rejected")
+	n.awaitDeadLetters(t, "expired", "rejected")
+	n.troupe(t, "queue redrive workers --reason rejected")
+	n.takeJob(t, "workers", "release", "exhausted")
+	n.takeJob(t, "workers", "release", "exhausted")
+	n.awaitDeadLetters(t, "expired", "rejected", "exhausted")
+	n.takeJob(t, "workers", "release", "released")
+	produce(t, n.clients(t), job("h", "urgent", "troupe-priority=9"))
 
-	takeJob(t, b, "retries", "release", "delayed")
-	takeJob(t, b, "retries", "accept", "blocked")
+	n.takeJob(t, "retries", "release", "delayed")
+	n.takeJob(t, "retries", "accept", "blocked")
 }
 
-func checkQueuesWork(t *testing.T, b *broker.Broker) {
-	takeJob(t, b, "retries", "accept", "expired")
-	takeJob(t, b, "workers", "accept", "urgent")
+func (n *node) checkQueuesWork(t *testing.T) {
+	n.takeJob(t, "retries", "accept", "expired")
+	n.takeJob(t, "workers", "accept", "urgent")
 	// The stored failure makes this delivery the last one.
-	takeJob(t, b, "workers", "release", "released")
-	awaitDeadLetters(t, b, "expired", "rejected", "exhausted", "released")
-	takeJob(t, b, "workers", "accept", "ready")
+	n.takeJob(t, "workers", "release", "released")
+	n.awaitDeadLetters(t, "expired", "rejected", "exhausted", "released")
+	n.takeJob(t, "workers", "accept", "ready")
 	// The release has redriven this job, so it does not return a second time.
-	takeJob(t, b, "workers", "accept", "rejected")
-	troupe(t, b, "queue redrive workers --reason rejected")
-	produce(t, b.NewClient(t), job("i", "new"))
-	takeJob(t, b, "workers", "accept", "new")
+	n.takeJob(t, "workers", "accept", "rejected")
+	n.troupe(t, "queue redrive workers --reason rejected")
+	produce(t, n.clients(t), job("i", "new"))
+	n.takeJob(t, "workers", "accept", "new")
 }
 
-func awaitDeadLetters(t *testing.T, b *broker.Broker, want ...string) {
+func (n *node) awaitDeadLetters(t *testing.T, want ...string) {
 	t.Helper()
-	await(t, "the dead letters", func() string { return difference(clients(b.NewClient).values(t, "dlq.jobs"), want) })
+	await(t, "the dead letters", func() string { return difference(n.values(t, "dlq.jobs"), want) })
 }
 
 // describeQueues returns the settings, totals, unfinished jobs and dead letters of both groups.
-func describeQueues(t *testing.T, b *broker.Broker) map[string][]string {
+func (n *node) describeQueues(t *testing.T) map[string][]string {
 	lists := map[string][]string{}
 	for group, settings := range queueSettings {
 		var queues []struct {
@@ -146,7 +143,7 @@ func describeQueues(t *testing.T, b *broker.Broker) map[string][]string {
 			}
 		}
 		await(t, "the index of "+group, func() string {
-			out := troupe(t, b, "queue describe --json "+group)
+			out := n.troupe(t, "queue describe --json "+group)
 			if strings.Contains(out, `"indexing"`) || strings.Contains(out, `"problem"`) {
 				return out
 			}
@@ -164,19 +161,19 @@ func describeQueues(t *testing.T, b *broker.Broker) map[string][]string {
 				lines = append(lines, fmt.Sprint(total, " ", p.Records[total]))
 			}
 		}
-		lists["queue "+group] = slices.Concat(lines, unfinishedJobs(t, b, group))
+		lists["queue "+group] = slices.Concat(lines, n.unfinishedJobs(t, group))
 	}
-	clients(b.NewClient).describeTopic(t, "dlq.jobs", lists)
+	n.describeTopic(t, "dlq.jobs", lists)
 	return lists
 }
 
-func unfinishedJobs(t *testing.T, b *broker.Broker, group string) (lines []string) {
+func (n *node) unfinishedJobs(t *testing.T, group string) (lines []string) {
 	var jobs []struct {
 		Offset, Priority, Deliveries int
 		Value, State                 string
 		Until                        time.Time
 	}
-	must(t, json.Unmarshal([]byte(troupe(t, b, "queue peek --json "+group)), &jobs))
+	must(t, json.Unmarshal([]byte(n.troupe(t, "queue peek --json "+group)), &jobs))
 	for _, j := range jobs {
 		j.Until = j.Until.UTC()
 		lines = append(lines, fmt.Sprintf("%+v", j))

@@ -104,14 +104,14 @@ func (c clients) describeTopic(t *testing.T, topic string, lists map[string][]st
 	}
 }
 
-// createTopic creates a topic with one replica. settings are names and values in turn.
+// createTopic creates a topic with the default replicas. settings are names and values in turn.
 func (c clients) createTopic(t *testing.T, topic string, partitions int32, settings ...string) {
 	t.Helper()
 	configs := map[string]*string{}
 	for i := 0; i < len(settings); i += 2 {
 		configs[settings[i]] = &settings[i+1]
 	}
-	_, err := kadm.NewClient(c(t)).CreateTopic(t.Context(), partitions, 1, configs, topic)
+	_, err := kadm.NewClient(c(t)).CreateTopic(t.Context(), partitions, -1, configs, topic)
 	must(t, err)
 }
 

@@ -1,8 +1,9 @@
 //go:build integration
 
 // Package releases opens, with this program, what the programs of earlier releases have stored:
-// data directories, a tier, a backup, queues, a mirror, a stream application's state, the offsets
-// of connectors, deleted topics, a copy's checkpoint and a sync's folder.
+// data directories of single nodes and of clusters, a tier, a backup, queues, a mirror, a stream
+// application's state, the offsets of connectors, deleted topics, a copy's checkpoint and a sync's
+// folder.
 //
 // A fixture is an archive in testdata/COMMIT. Each test has two halves. The first writes the
 // fixture with a release's programs, and runs only under the script record. The second unpacks the
@@ -18,13 +19,16 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/releases/archive"
 	"github.com/troupe-broker/troupe/tests/wait"
 )
 
@@ -41,27 +45,45 @@ type release struct {
 }
 
 var releases = []release{{"bc3b64f", 1}, {"2bc27bd", 2}, {"35025f38", 3}, {"073f6910", 4}, {"795a08f9", 5},
-	{"bf398504", 6}}
+	{"bf398504", 6}, {"d5dbb710", 7}}
+
+// releaseOf returns the release with a feature level.
+func releaseOf(level int) release { return releases[level-1] }
+
+// program builds the release. Only the halves that record may call it.
+func (r release) program(t *testing.T) string {
+	dir, err := exec.Command("./build", r.commit).Output()
+	must(t, err)
+	return filepath.Join(strings.TrimSpace(string(dir)), r.commit)
+}
+
+// half is a part of a test that writes or checks the fixture of a release in a directory.
+type half func(t *testing.T, r release, dir string)
 
 // withFixture runs check on an unpacked fixture of each release from a level on. With -record,
 // write first fills an empty directory for the release that is being recorded.
-func withFixture(t *testing.T, name string, fromLevel int, write, check func(t *testing.T, r release, dir string)) {
+func withFixture(t *testing.T, name string, fromLevel int, write, check half) {
+	withFixtureOf(t, name, releases[fromLevel-1:], write, check)
+}
+
+// withFixtureOf is withFixture for some releases. write is nil if another test records the fixture.
+func withFixtureOf(t *testing.T, name string, some []release, write, check half) {
 	t.Parallel()
-	for _, r := range releases {
-		if r.level < fromLevel || *recordProgram != "" && filepath.Base(*recordProgram) != r.commit {
+	for _, r := range some {
+		if *recordProgram != "" && (write == nil || filepath.Base(*recordProgram) != r.commit) {
 			continue
 		}
 		t.Run(r.commit, func(t *testing.T) {
 			t.Parallel()
-			archive := filepath.Join("testdata", r.commit, name+".tar.gz")
-			if _, err := os.Stat(archive); err != nil && *recordProgram != "" {
+			path := filepath.Join("testdata", r.commit, name)
+			if *recordProgram != "" && !archive.Exists(path) {
 				dir := t.TempDir()
 				if !t.Run("record", func(t *testing.T) { write(t, r, dir) }) {
 					return
 				}
-				pack(t, dir, archive)
+				archive.Pack(t, dir, path)
 			}
-			check(t, r, unpack(t, archive))
+			check(t, r, archive.Unpack(t, path))
 		})
 	}
 }

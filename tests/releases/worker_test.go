@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/troupe-broker/troupe/tests/broker"
-	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
 // worker is "troupe connect worker".
@@ -23,7 +22,7 @@ type worker struct {
 // startWorker starts one with the broker's program, in a directory. The stored settings of
 // connectors have relative paths, and get their addresses from the variables in env.
 func startWorker(t *testing.T, b *broker.Broker, dir string, env ...string) *worker {
-	address := freeAddress(t)
+	address := freeAddress(t, localHost)
 	command := broker.Command(t, "connect", "worker", "--listen", address, "-b", b.Addr)
 	command.Path = cmp.Or(b.Program, command.Path)
 	command.Dir = dir
@@ -31,12 +30,6 @@ func startWorker(t *testing.T, b *broker.Broker, dir string, env ...string) *wor
 	w := &worker{startProcess(t, command), "http://" + address}
 	succeed(t, "GET", w.url+"/health", nil)
 	return w
-}
-
-func freeAddress(t *testing.T) string {
-	addresses, err := freeport.Find(1)
-	must(t, err)
-	return addresses[0]
 }
 
 // create creates a connector. settings are NAME=VALUE, with blanks between them.
