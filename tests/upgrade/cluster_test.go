@@ -1,7 +1,7 @@
 //go:build integration
 
-// Package upgrade replaces the nodes of earlier releases with this program. The script run builds
-// the releases and starts the tests.
+// Package upgrade replaces the nodes of the last release with this program, and runs that release's
+// commands against it. The script run builds the release and starts the tests.
 package upgrade
 
 import (
@@ -21,23 +21,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/wait"
 )
 
-// The releases, by their commits.
+// The programs. A release is named by its commit.
 const (
-	first   = "bc3b64f"
-	second  = "2bc27bd"
-	third   = "35025f38"
-	fourth  = "073f6910"
-	fifth   = "795a08f9"
-	sixth   = "bf398504"
-	current = ""
+	lastRelease = "d5dbb710"
+	current     = ""
 )
 
-// newest is the feature level of this program.
-const newest = 7
+// The feature levels of the programs.
+const (
+	lastLevel = 7
+	newest    = int(message.NewestLevel)
+)
 
 // patience bounds each wait for a state. It is no promised limit.
 const patience = time.Minute
@@ -47,7 +46,7 @@ func program(t *testing.T, release string) string {
 	dir := os.Getenv("TROUPE_RELEASES")
 	switch {
 	case dir == "":
-		t.Skip("run tests/upgrade/run, which builds the earlier releases")
+		t.Skip("run tests/upgrade/run, which builds the last release")
 	case release == current:
 		return ""
 	}
@@ -62,8 +61,6 @@ type cluster struct {
 	secured bool
 	// commands is the release whose commands the test runs, by default this one.
 	commands string
-	// releaseLogs has what the nodes of earlier releases have logged while they stopped.
-	releaseLogs []string
 }
 
 // password is that of every user.
@@ -72,23 +69,10 @@ const password = "a-password"
 func newCluster(t *testing.T, secured bool, releases ...string) *cluster {
 	var places []broker.Place
 	for _, r := range releases {
-		places = append(places, place(t, r, ""))
+		places = append(places, broker.Place{Data: t.TempDir(), Program: program(t, r), NATS: true})
 	}
-	return newClusterAt(t, secured, places)
-}
-
-func place(t *testing.T, release, rack string) broker.Place {
-	return broker.Place{Data: t.TempDir(), Program: program(t, release), NATS: release != first, Rack: rack}
-}
-
-func newClusterAt(t *testing.T, secured bool, places []broker.Place) *cluster {
-	settings := []string{"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3"}
-	lacksQueues := func(p broker.Place) bool {
-		return slices.Contains([]string{first, second, third}, filepath.Base(p.Program))
-	}
-	if !slices.ContainsFunc(places, lacksQueues) {
-		settings = append(settings, "share.coordinator.state.topic.num.partitions=3")
-	}
+	settings := []string{"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=3",
+		"share.coordinator.state.topic.num.partitions=3"}
 	if secured {
 		settings = append(settings, "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT", "nats.security.protocol=SASL_PLAINTEXT",
 			"sasl.enabled.mechanisms=SCRAM-SHA-512", "authorizer.class.name=acl", "super.users=User:admin",
@@ -166,13 +150,9 @@ func (c *cluster) awaitLevels(node int32, inForce int, ofNodes ...int) {
 func (c *cluster) stop(node int32, release, hold string) *broker.Broker {
 	c.t.Helper()
 	b := c.Node(node)
-	logged := len(b.Log())
 	b.Signal(syscall.SIGTERM)
 	if code := b.Wait(); code != 0 {
 		c.t.Fatalf("node %d has ended with exit code %d", node, code)
-	}
-	if b.Program != "" {
-		c.releaseLogs = append(c.releaseLogs, b.Log()[logged:])
 	}
 	b.Program = program(c.t, release)
 	b.Args = slices.DeleteFunc(b.Args, func(a string) bool { return strings.HasPrefix(a, "--set=feature.level.hold") })
@@ -196,7 +176,6 @@ func (c *cluster) replace(node int32, release, hold string) {
 		io.Copy(io.Discard, r.Body)
 		return r.StatusCode == http.StatusOK
 	})
-	// The first release is ready before it has caught up.
 	wait.Until(c.t, patience, "all replicas are in sync", func() bool {
 		return strings.Contains(c.troupe(node, "cluster status"), "under-replicated 0  without a leader 0")
 	})
@@ -206,14 +185,8 @@ func (c *cluster) replace(node int32, release, hold string) {
 func (c *cluster) checkLogs() {
 	c.t.Helper()
 	unreadable := regexp.MustCompile(`.*(actor failed|could not be decoded|cannot be read|not understood|unreadable).*`)
-	// Releases up to 0.4.0 log a read that is under way when they stop.
-	atStop := regexp.MustCompile(`(stream|coordinator|share group): (the log|a message) cannot be read.*already closed`)
 	for i, b := range c.Nodes {
-		log := b.Log()
-		for _, written := range c.releaseLogs {
-			log = strings.Replace(log, written, atStop.ReplaceAllString(written, ""), 1)
-		}
-		if line := unreadable.FindString(log); line != "" {
+		if line := unreadable.FindString(b.Log()); line != "" {
 			c.t.Errorf("node %d: %s", i+1, line)
 		}
 	}

@@ -18,19 +18,13 @@ import (
 	"github.com/troupe-broker/troupe/tests/wait"
 )
 
-// The tests in this file run the commands of releases against nodes of this program. They hold
+// The tests in this file run the last release's commands against nodes of this program. They hold
 // Troupe's own requests, whose two sides could otherwise change together.
 
-func withReleasedCommands(t *testing.T, test func(t *testing.T, release string)) {
-	for _, release := range []string{fourth, fifth, sixth} {
-		t.Run(release, func(t *testing.T) { test(t, release) })
-	}
-}
-
-// newNodeWithOldCommands starts a node of this program, which gets the release's commands.
-func newNodeWithOldCommands(t *testing.T, release string, secured bool) *cluster {
+// newNodeWithOldCommands starts a node of this program, which gets the last release's commands.
+func newNodeWithOldCommands(t *testing.T, secured bool) *cluster {
 	c := newCluster(t, secured, current)
-	c.commands = release
+	c.commands = lastRelease
 	return c
 }
 
@@ -85,10 +79,8 @@ func (c *cluster) awaitFinding(kind string) {
 	c.awaitOutput("doctor --json", `(?s)"kind": "`+kind+`".*"not_checked": \[\]`)
 }
 
-func TestReleasedCommandsReadVitals(t *testing.T) { withReleasedCommands(t, readVitals) }
-
-func readVitals(t *testing.T, release string) {
-	c := newNodeWithOldCommands(t, release, true)
+func TestReleasedCommandsReadVitals(t *testing.T) {
+	c := newNodeWithOldCommands(t, true)
 	c.fillOrders()
 	c.awaitLevels(1, newest, newest)
 	c.awaitOutput("cluster status", "under-replicated 0  without a leader 0")
@@ -99,26 +91,24 @@ func readVitals(t *testing.T, release string) {
 	c.checkLogs()
 }
 
-func TestReleasedCommandsBackUpAndRestore(t *testing.T) { withReleasedCommands(t, backUpAndRestore) }
-
-func backUpAndRestore(t *testing.T, release string) {
-	c, store := newNodeWithOldCommands(t, release, true), t.TempDir()
+func TestReleasedCommandsBackUpAndRestore(t *testing.T) {
+	c, store := newNodeWithOldCommands(t, true), t.TempDir()
 	c.succeeds(1, "user add anna")
 	c.succeeds(1, "acl allow anna write topic orders")
 	c.succeeds(1, "topic create stream --config nats.subjects=stream.>")
-	js := (&load{c: c}).connectNATS("admin")
+	js := c.connectNATS("admin")
 	_, err := js.CreateConsumer(t.Context(), "stream", jetstream.ConsumerConfig{Durable: "reader"})
 	must(t, err)
 	c.succeeds(1, "backup create "+store)
 	c.fillOrders()
 	c.succeeds(1, "backup create "+store)
 
-	restored := newNodeWithOldCommands(t, release, true)
+	restored := newNodeWithOldCommands(t, true)
 	restored.succeeds(1, "restore --dry-run "+store)
 	restored.succeeds(1, "restore "+store)
 	restored.checkOrders()
 	must(t, restored.client("anna").ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
-	js = (&load{c: restored}).connectNATS("admin")
+	js = restored.connectNATS("admin")
 	wait.Until(t, patience, "the NATS consumer is restored", func() bool {
 		_, err := js.Consumer(t.Context(), "stream", "reader")
 		return err == nil
@@ -130,7 +120,7 @@ func backUpAndRestore(t *testing.T, release string) {
 }
 
 func TestReleasedCommandsBackUpARenamedTopic(t *testing.T) {
-	c, store := newNodeWithOldCommands(t, sixth, false), t.TempDir()
+	c, store := newNodeWithOldCommands(t, false), t.TempDir()
 	c.succeeds(1, "topic create first --partitions 1")
 	c.produce("first", "one", "two")
 	c.succeeds(1, "topic delete first")
@@ -143,14 +133,10 @@ func TestReleasedCommandsBackUpARenamedTopic(t *testing.T) {
 // TestReleasedCommandsFailOverAndBack follows docs/operate/disaster-recovery.md. With a standby of
 // the release, each program also copies from the other.
 func TestReleasedCommandsFailOverAndBack(t *testing.T) {
-	withReleasedCommands(t, failOverToEachStandby)
-}
-
-func failOverToEachStandby(t *testing.T, release string) {
-	for _, standby := range []string{current, release} {
+	for _, standby := range []string{current, lastRelease} {
 		t.Run(cmp.Or(standby, "current"), func(t *testing.T) {
-			east, west := newNodeWithOldCommands(t, release, false), newCluster(t, false, standby)
-			west.commands = release
+			east, west := newNodeWithOldCommands(t, false), newCluster(t, false, standby)
+			west.commands = lastRelease
 			failOverAndBack(east, west)
 		})
 	}

@@ -121,26 +121,25 @@ func (f *flow) await(t *testing.T, step string) (slowest time.Duration) {
 type load struct {
 	c     *cluster
 	flows []*flow
-	// natsConns have no other way than updateNATSServers to learn of a new node.
-	natsConns []*nats.Conn
+	// libraries are the clients of other languages.
+	libraries []*library
 	// lastChecks run after the producers have stopped.
 	lastChecks []func()
 }
 
-// startLoad starts an idempotent Kafka producer and a consumer group. In a secured cluster it adds
-// a NATS publisher and a durable consumer, and all of them log in as a user with rules.
+// startLoad starts the clients of a secured cluster, which log in as a user with ACLs: a producer
+// and a consumer group for each Kafka library, and a NATS publisher with a durable consumer. It
+// also adds a queue and a mirror.
 func startLoad(c *cluster) *load {
 	c.succeeds(1, "topic create events --partitions 3")
-	if c.secured {
-		c.succeeds(1, "user add anna")
-		c.succeeds(1, "acl allow anna all topic *")
-		c.succeeds(1, "acl allow anna read group *")
-	}
-	l := &load{c: c}
+	c.succeeds(1, "user add anna")
+	c.succeeds(1, "acl allow anna all topic *")
+	c.succeeds(1, "acl allow anna read group *")
+	l := &load{c: c, libraries: startLibraries(c)}
 	l.startKafka()
-	if c.secured {
-		l.startNATS()
-	}
+	l.startNATS()
+	l.startQueue()
+	l.startMirror()
 	l.await("at the start")
 	return l
 }
@@ -166,36 +165,26 @@ func receiveFrom(consumer *kgo.Client) func(context.Context, *flow) {
 	}
 }
 
-func (l *load) natsAddresses() (all []string) {
-	for _, b := range l.c.Nodes {
-		all = append(all, b.NATS)
+func (c *cluster) connectNATS(user string) jetstream.JetStream {
+	var addresses []string
+	for _, b := range c.Nodes {
+		addresses = append(addresses, b.NATS)
 	}
-	return all
-}
-
-// updateNATSServers gives the NATS clients the addresses of all nodes.
-func (l *load) updateNATSServers() {
-	for _, conn := range l.natsConns {
-		must(l.c.t, conn.SetServerPool(l.natsAddresses()))
-	}
-}
-
-func (l *load) connectNATS(user string) jetstream.JetStream {
-	conn, err := nats.Connect(strings.Join(l.natsAddresses(), ","), nats.UserInfo(user, password), nats.MaxReconnects(-1),
+	conn, err := nats.Connect(strings.Join(addresses, ","), nats.UserInfo(user, password), nats.MaxReconnects(-1),
 		nats.ReconnectWait(50*time.Millisecond))
-	must(l.c.t, err)
-	l.c.t.Cleanup(conn.Close)
-	l.natsConns = append(l.natsConns, conn)
+	must(c.t, err)
+	c.t.Cleanup(conn.Close)
 	js, err := jetstream.New(conn)
-	must(l.c.t, err)
+	must(c.t, err)
 	return js
 }
 
 func (l *load) startNATS() {
 	t := l.c.t
-	_, err := l.connectNATS("admin").CreateStream(t.Context(), jetstream.StreamConfig{Name: "orders", Subjects: []string{"orders.>"}, Replicas: 3})
+	_, err := l.c.connectNATS("admin").CreateStream(t.Context(),
+		jetstream.StreamConfig{Name: "orders", Subjects: []string{"orders.>"}, Replicas: 3})
 	must(t, err)
-	js := l.connectNATS("anna")
+	js := l.c.connectNATS("anna")
 	consumer, err := js.CreateConsumer(t.Context(), "orders", jetstream.ConsumerConfig{Durable: "workers", AckWait: 2 * attemptTimeout})
 	must(t, err)
 	send := func(ctx context.Context, value string) error {
@@ -220,12 +209,47 @@ func (l *load) startNATS() {
 	l.flows = append(l.flows, startFlow(t, "NATS", "orders", send, receive))
 }
 
+// startQueue adds a share group that rests with a released and an accepted job. tests/kinds has a
+// queue under load.
+func (l *load) startQueue() {
+	c := l.c
+	c.succeeds(1, "topic create tasks --partitions 1")
+	c.produce("tasks", "released", "accepted", "ready")
+	c.succeeds(1, "config set group resting share.retry.backoff.ms=3600000")
+	c.succeeds(1, "queue reset resting --topic tasks --to start")
+	c.succeeds(1, "consume tasks --queue resting --count 1 --ack release")
+	c.succeeds(1, "consume tasks --queue resting --count 1")
+	l.lastChecks = append(l.lastChecks, func() {
+		c.awaitOutput("queue peek resting", `tasks +0 +0 +delayed +\S+ +1 .*\ntasks +0 +2 +ready `)
+	})
+}
+
+// startMirror adds a producer at a node of the last release, and a consumer of the cluster's copy.
+// The copy is verified and promoted when the load finishes.
+func (l *load) startMirror() {
+	c, source := l.c, newCluster(l.c.t, false, lastRelease)
+	source.succeeds(1, "topic create copied --partitions 3")
+	c.succeeds(1, "mirror create east --from "+source.Node(1).Addr)
+	c.awaitOutput("mirror status east", `copied +copying`)
+	consumer := c.client("anna", kgo.ConsumeTopics("copied"), kgo.FetchMaxWait(500*time.Millisecond))
+	f := startFlow(c.t, "mirror", "copied", source.sendTo("copied"), receiveFrom(consumer))
+	f.isUntimed = true
+	l.flows = append(l.flows, f)
+	l.lastChecks = append(l.lastChecks, func() {
+		c.awaitOutput("mirror verify east", " 0 not copied yet, 0 differences")
+		c.succeeds(1, "mirror promote east --quiet-for 100ms --timeout 1m --yes")
+		c.succeeds(1, "produce copied")
+		source.checkLogs()
+	})
+}
+
 // await fails if the clients do not go on. It sets no limit for single records.
 func (l *load) await(step string) {
 	l.c.t.Helper()
 	for _, f := range l.flows {
 		f.await(l.c.t, step)
 	}
+	l.awaitLibraries(step)
 }
 
 // check fails if the clients do not go on, or have waited too long since the last check.
@@ -235,6 +259,14 @@ func (l *load) check(step string) {
 		if slowest := f.await(l.c.t, step); !f.isUntimed {
 			long.Within(l.c.t, step+": the wait of a "+f.name+" client", slowest, waitMax)
 		}
+	}
+	l.awaitLibraries(step)
+}
+
+func (l *load) awaitLibraries(step string) {
+	l.c.t.Helper()
+	for _, lib := range l.libraries {
+		lib.await(step)
 	}
 }
 
@@ -264,6 +296,9 @@ func (l *load) finish() {
 		if len(stored) < acknowledged {
 			t.Errorf("%d of %d acknowledged %s records are stored", len(stored), acknowledged, f.name)
 		}
+	}
+	for _, lib := range l.libraries {
+		lib.finish()
 	}
 	for _, check := range l.lastChecks {
 		check()

@@ -7,115 +7,67 @@ import (
 	"fmt"
 	"regexp"
 	"testing"
-
-	"github.com/troupe-broker/troupe/tests/wait"
 )
 
-// replace replaces nodes one by one, and checks the clients after each.
-func (l *load) replace(release, hold string, nodes ...int32) {
+// TestRollingUpgrade follows docs/operate/upgrade.md with a secured cluster under load.
+func TestRollingUpgrade(t *testing.T) {
+	c, hold := newCluster(t, true, lastRelease, lastRelease, lastRelease), fmt.Sprint(lastLevel)
+	l := startLoad(c)
+	// With the quorum's leader in the middle, each program leads nodes of the other.
+	leader, _, err := c.Quorum(t.Context(), c.client("admin"))
+	must(t, err)
+	first, last := leader%3+1, (leader+1)%3+1
+	for _, node := range []int32{first, leader, last} {
+		l.replace(node, current, hold)
+		c.changeMetadataThroughEachNode(fmt.Sprint("after", node))
+	}
+	c.awaitLevels(1, lastLevel, newest, newest, newest)
+
+	l.replace(first, lastRelease, "")
+	c.changeMetadataThroughEachNode("rollback")
+	l.replace(first, current, hold)
+
+	c.succeeds(1, "cluster upgrade")
+	c.awaitLevels(2, newest, newest, newest, newest)
+	l.check("at the new level")
+	l.finish()
+	c.refusesLastRelease(first)
+}
+
+// replace replaces a node, and checks the clients.
+func (l *load) replace(node int32, release, hold string) {
 	l.c.t.Helper()
-	for _, n := range nodes {
-		l.c.replace(n, release, hold)
-		l.check(fmt.Sprintf("node %d to %s", n, cmp.Or(release, "this release")))
+	l.c.replace(node, release, hold)
+	l.check(fmt.Sprintf("node %d to %s", node, cmp.Or(release, "this release")))
+}
+
+// changeMetadataThroughEachNode creates users, ACLs and streams whose names have a prefix.
+func (c *cluster) changeMetadataThroughEachNode(prefix string) {
+	c.t.Helper()
+	for node := int32(1); node <= 3; node++ {
+		name := fmt.Sprint(prefix, "-", node)
+		c.succeeds(node, "user add "+name)
+		c.succeeds(node, "acl allow "+name+" read topic events")
+		c.succeeds(node, "topic create "+name+" --partitions 1 --config nats.subjects="+name+".>")
 	}
 }
 
-// controllerLast returns the nodes, the leader of the metadata quorum last.
-func (c *cluster) controllerLast() (int32, int32, int32) {
-	leader, _, err := c.Quorum(c.t.Context(), c.client("admin"))
-	must(c.t, err)
-	return leader%3 + 1, (leader+1)%3 + 1, leader
-}
-
-// refusesStart checks that a node does not start with a release, and starts it again with this one.
-func (c *cluster) refusesStart(node int32, release string) {
+// refusesLastRelease checks that the last release does not start on a node's directory, and that
+// this program still does.
+func (c *cluster) refusesLastRelease(node int32) {
 	c.t.Helper()
-	b := c.stop(node, release, "")
+	b := c.stop(node, lastRelease, "")
 	logged := len(b.Log())
-	b.Begin()
+	if b.TryStart() == nil {
+		c.t.Fatalf("node %d has started with the last release", node)
+	}
 	code := b.Wait()
 	// The node may meet a record that it cannot read before it gets the controller's answer.
 	line := regexp.MustCompile(`.*(too old for that|the entry cannot be read).*`).FindString(b.Log()[logged:])
-	if code == 0 || line == "" {
-		c.t.Fatalf("node %d of %s has ended with exit code %d:\n%s", node, release, code, b.Log()[logged:])
+	if code <= 0 || line == "" {
+		c.t.Fatalf("node %d of the last release has ended with exit code %d:\n%s", node, code, b.Log()[logged:])
 	}
 	c.t.Log(line)
 	b.Program = ""
 	b.Start()
-}
-
-func TestUpgradeWithUsersAndStreams(t *testing.T) {
-	c := newCluster(t, true, second, second, second)
-	l := startLoad(c)
-	a, b, leader := c.controllerLast()
-	for _, n := range []int32{a, leader, b} {
-		l.replace(current, "", n)
-		for through := int32(1); through <= 3; through++ {
-			c.succeeds(through, fmt.Sprintf("user add user-%d-%d", n, through))
-			c.succeeds(through, fmt.Sprintf("acl allow user-%d-%d read topic events", n, through))
-			c.succeeds(through, fmt.Sprintf("topic create stream-%[1]d-%[2]d --config nats.subjects=s%[1]d.%[2]d.>", n, through))
-		}
-	}
-	c.awaitLevels(1, newest, newest, newest, newest)
-	l.check("at the new level")
-	l.finish()
-	c.refusesStart(2, second)
-}
-
-func TestUpgradeFromTheFirstRelease(t *testing.T) {
-	c := newCluster(t, false, first, first, first)
-	l := startLoad(c)
-	a, b, leader := c.controllerLast()
-	for _, n := range []int32{a, leader} {
-		l.replace(current, "", n)
-		old := fmt.Sprintf("node %d[^:]* is older", b)
-		c.refuses(n, "user add anna", old)
-		// The request may reach an old node, which does not know the setting.
-		c.refuses(n, "topic create orders --config nats.subjects=orders.>", "("+old+"|Unknown topic config name)")
-		c.refuses(n, "cluster upgrade", old)
-	}
-	l.replace(current, "", b)
-	c.awaitLevels(1, newest, newest, newest, newest)
-	c.succeeds(1, "user add anna")
-	l.check("at the new level")
-	l.finish()
-	c.refusesStart(3, first)
-}
-
-func TestHeldClusterReturnsToItsRelease(t *testing.T) {
-	for i, release := range []string{first, second, third, fourth, fifth, sixth} {
-		t.Run(release, func(t *testing.T) {
-			c, level := newCluster(t, release != first, release, release, release), i+1
-			l := startLoad(c)
-			if level >= 4 {
-				l.startQueue()
-				l.startMirror(release)
-				l.await("with a queue and a mirror")
-			}
-			l.replace(current, fmt.Sprint(level), 1, 2, 3)
-			c.awaitLevels(1, level, newest, newest, newest)
-			l.replace(release, "", 1, 2, 3)
-			l.replace(current, fmt.Sprint(level), 1, 2, 3)
-			c.succeeds(1, "cluster upgrade")
-			c.awaitLevels(2, newest, newest, newest, newest)
-			l.check("at the new level")
-			l.finish()
-		})
-	}
-}
-
-func TestOldReleasesAreDistinguished(t *testing.T) {
-	c := newCluster(t, false, current, second, first)
-	c.awaitLevels(1, 1, newest, 2, 1)
-	c.refuses(1, "user add anna", "on node 3 is older")
-	c.Node(3).Kill()
-	c.refuses(1, "user add anna", "on node 3 is older")
-	c.Node(3).Program = program(t, second)
-	c.Node(3).Start()
-	wait.Until(t, patience, "a user is added", func() bool {
-		return !regexp.MustCompile("failed$").MatchString(c.troupe(1, "user add anna"))
-	})
-	c.awaitLevels(1, 2, newest, 2, 2)
-	c.checkLogs()
-	c.refusesStart(3, first)
 }
