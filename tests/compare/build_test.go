@@ -6,8 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -19,7 +17,6 @@ const chartFolder = "deploy/helm/troupe"
 // build is the program and the chart of a commit.
 type build struct {
 	commit, program, chart string
-	version                []int
 }
 
 func findBuild(t *testing.T, commit string) build {
@@ -35,7 +32,6 @@ func findBuild(t *testing.T, commit string) build {
 		outputOf(t, "../releases/source", commit, root, chartFolder)
 	}
 	b.chart = filepath.Join(root, chartFolder)
-	b.version = parseVersion(t, outputOf(t, b.program, "version"))
 	return b
 }
 
@@ -44,16 +40,6 @@ func releasedProgram(t *testing.T, commit string) string {
 		return filepath.Join(dir, commit)
 	}
 	return filepath.Join(outputOf(t, "../releases/build", commit), commit)
-}
-
-// parseVersion returns the three numbers of the first version in a text.
-func parseVersion(t *testing.T, text string) (numbers []int) {
-	for part := range strings.SplitSeq(regexp.MustCompile(`\d+\.\d+\.\d+`).FindString(text), ".") {
-		n, err := strconv.Atoi(part)
-		must(t, err)
-		numbers = append(numbers, n)
-	}
-	return numbers
 }
 
 func outputOf(t *testing.T, program string, args ...string) string {

@@ -2,7 +2,7 @@
 // are the last release and this checkout. It needs the history of git, PostgreSQL and Helm.
 //
 //	go test -tags integration ./tests/compare
-//	go test -tags integration ./tests/compare -run Two -older 073f6910 -newer 795a08f9
+//	go test -tags integration ./tests/compare -run Two -older d5dbb710 -newer COMMIT
 //
 // With -v -show, it prints every result. Releases come from the directory TROUPE_RELEASES, or else
 // from tests/releases/build.
@@ -19,7 +19,7 @@
 //
 // Every other difference needs a pattern in testdata/corrections.yaml, with the reason why the
 // older result was wrong. A pattern that matches nothing fails too. After a release, change
-// lastRelease and delete the corrections that no test uses any more.
+// lastRelease and delete all corrections.
 //
 // # An upgrade in place
 //
@@ -46,7 +46,6 @@
 //	standby            starts a second cluster
 //	upgrade            restarts the nodes; all later steps use the run's second build
 //	vary NAME...       from here on, these fields and columns differ by chance; NAME? may be absent
-//	since VERSION      ends the script if the older build is earlier
 //
 // So that two equal failures do not pass, each step must succeed on the older build, and output
 // that is compared must not be empty. These prefixes change a step:

@@ -3,6 +3,7 @@
 package compare
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -24,12 +25,7 @@ const (
 
 // TestUpgradeInPlace holds the rule that an upgrade alone changes no exit code and no type.
 func TestUpgradeInPlace(t *testing.T) {
-	for _, commit := range []string{lastRelease, release050} {
-		t.Run(commit, func(t *testing.T) { upgradeInPlace(t, findBuild(t, commit), findBuild(t, *newerCommit)) })
-	}
-}
-
-func upgradeInPlace(t *testing.T, older, newer build) {
+	older, newer := findBuild(t, *olderCommit), findBuild(t, *newerCommit)
 	s := startSite(t, older)
 	defer func() { s.stopBackground() }()
 	s.fill()
@@ -61,7 +57,7 @@ func upgradeInPlace(t *testing.T, older, newer build) {
 			after, err := s.read(b, line)
 			changes = before[line].Changes(after)
 			if err != nil {
-				changes = []string{fmt.Sprintf("%s, of version %v: %v", line, b.version, err)}
+				changes = []string{fmt.Sprintf("%s, of %s: %v", line, cmp.Or(b.commit, "this checkout"), err)}
 			}
 			if unlisted, _ := Unmatched(changes, corrections); len(unlisted) > 0 {
 				return errors.New("it differs")

@@ -29,8 +29,7 @@ const patience = 2 * time.Minute
 type run struct {
 	t *testing.T
 	// build runs the steps, and next replaces it at the upgrade.
-	build, next  build
-	olderVersion []int
+	build, next build
 	// isReference is set for the run of the older build alone, whose steps must work as marked.
 	isReference bool
 
@@ -103,11 +102,7 @@ func (r *run) play(script string) {
 		if len(words) == 0 || words[0] == "#" {
 			continue
 		}
-		if words[0] != "since" {
-			r.record(line, words)
-		} else if slices.Compare(r.olderVersion, parseVersion(r.t, line)) < 0 {
-			break
-		}
+		r.record(line, words)
 	}
 	r.isComplete = true
 }

@@ -5,7 +5,6 @@ package connect
 import (
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,7 +20,7 @@ func TestSyncCommandInTrouble(t *testing.T) {
 	server := servers.StartPostgres(t)
 	for name, test := range map[string]func(*syncUser){
 		"huge": testSyncOfAHugeRow, "limited": testSyncOfMySQLAboveATopicsLimit, "outage": testSyncThroughAnOutage,
-		"filled": testSyncInAFolderThatAReleaseHasFilled, "packet": testSyncOfARowAboveTheTargetsLimit,
+		"packet": testSyncOfARowAboveTheTargetsLimit,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -149,25 +148,4 @@ func testSyncThroughAnOutage(u *syncUser) {
 	u.setTargetUp(true)
 	u.awaitCopy("SELECT count(*) FROM orders", "402")
 	u.awaitOutput(p, allFollowing, 2)
-}
-
-func testSyncInAFolderThatAReleaseHasFilled(u *syncUser) {
-	const release = "bf398504"
-	built, err := exec.Command("../releases/build", release).Output()
-	must(u.T, err)
-	dir := "--dir=" + u.mountSmallDisk()
-	old := startProcess(u.T, func() *exec.Cmd {
-		c := u.command(u.sync(dir, "--log-level=warn")...)
-		c.Path = filepath.Join(strings.TrimSpace(string(built)), release)
-		return c
-	})
-	u.awaitOutput(old, allFollowing, 1)
-	u.inTarget("INSERT INTO orders VALUES (0, 'gone after another reading')")
-	u.setTargetUp(false)
-	u.addMegabytes(40)
-	u.awaitOutput(old, "the disk has reached its reserve", 1)
-	old.Kill()
-	u.setTargetUp(true)
-	u.expect(0, allFollowing, u.sync(dir, "--until-idle=1s")...)
-	u.awaitCopy("SELECT count(*) FROM orders", "402")
 }

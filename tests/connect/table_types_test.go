@@ -4,7 +4,6 @@ package connect
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -19,7 +18,7 @@ func TestSyncCommandTypes(t *testing.T) {
 	t.Parallel()
 	server, newest := servers.StartPostgres(t), servers.StartPostgres18(t)
 	for name, test := range map[string]func(*syncUser){"kept": testTypesAreKept, "migrated": testTypesFollowMigrations,
-		"lacking": testLackingTypesAreNamed, "prepared": testPreparedTablesKeepTypes, "wide": testTypesAfterRelease,
+		"lacking": testLackingTypesAreNamed, "prepared": testPreparedTablesKeepTypes, "wide": testWideTypesAreKept,
 		"masked": testMaskedColumnsAreWide} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -153,18 +152,11 @@ func testPreparedTablesKeepTypes(u *syncUser) {
 	u.awaitSame(typesOf("boxes"), "TABLE orders")
 }
 
-// testTypesAfterRelease continues a sync of release 0.6.0, whose copies have wide types.
-func testTypesAfterRelease(u *syncUser) {
-	const release = "bf398504"
+// testWideTypesAreKept continues a sync whose copies have wide types, as release 0.6.0 made them.
+func testWideTypesAreKept(u *syncUser) {
 	const wide = "SELECT string_agg(data_type, ' ') FROM information_schema.columns WHERE column_name = 'code'"
-	built, err := exec.Command("../releases/build", release).Output()
-	must(u.T, err)
 	u.inSource("ALTER TABLE orders ADD code char(3) DEFAULT 'x'")
-	old := u.command(u.sync("--until-idle", "1s")...)
-	old.Path = filepath.Join(strings.TrimSpace(string(built)), release)
-	if out, err := old.CombinedOutput(); err != nil {
-		u.Fatalf("%v: %s", err, out)
-	}
+	u.expect(0, "", u.sync("--until-idle", "1s", "--types", "wide")...)
 	u.inSource("ALTER TABLE orders ADD serial serial; CREATE TABLE later (code char(3))")
 	p := u.start()
 	u.awaitSame("SELECT serial FROM orders", "TABLE later")

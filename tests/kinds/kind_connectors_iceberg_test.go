@@ -25,10 +25,10 @@ const lakeTopic, warehouseSetting = "lake", "iceberg.catalog.warehouse"
 func init() {
 	register(kind{name: "iceberg", title: "Iceberg sink with upserts", topics: []string{lakeTopic},
 		promise: "Each key has one row with its last value, and a deleted key has none. After a restore, the sink " +
-			"needs [the command in its error](../connect/failover.md#if-a-sink-fails). " + newWorkerNote,
+			"needs [the command in its error](../connect/failover.md#if-a-sink-fails).",
 		build: func(s *site) workload {
 			return &icebergSink{
-				connectorWorker: connectorWorker{site: s, name: lakeTopic, ledger: s.newLedger(), sinceLevel: 5}}
+				connectorWorker: connectorWorker{site: s, name: lakeTopic, ledger: s.newLedger()}}
 		}})
 }
 
@@ -71,7 +71,7 @@ func (s *icebergSink) stop() {
 }
 
 func (s *icebergSink) resume(_ context.Context, after setback) error {
-	s.maySeek = after.mirror == "" || s.site.featureLevel() < 5
+	s.maySeek = after.mirror == ""
 	return nil
 }
 

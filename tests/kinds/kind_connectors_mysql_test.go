@@ -22,11 +22,11 @@ func init() {
 	var databases atomic.Int32
 	register(kind{name: "mysql", title: "MySQL capture", topics: []string{capturedTopic},
 		promise: "Each insert is in the topic exactly once with the columns of its time, even one that the cluster " +
-			"had lost. " + newWorkerNote,
+			"had lost.",
 		setUp: func(t *testing.T) { server = servers.StartMySQL(t, "--performance-schema=OFF") },
 		build: func(s *site) workload {
 			return &mysqlCapture{server: server, number: databases.Add(1),
-				connectorWorker: connectorWorker{site: s, name: capturedTopic, ledger: s.newLedger(), sinceLevel: 5}}
+				connectorWorker: connectorWorker{site: s, name: capturedTopic, ledger: s.newLedger()}}
 		}})
 }
 

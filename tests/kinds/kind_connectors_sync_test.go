@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -15,19 +14,17 @@ import (
 	"github.com/troupe-broker/troupe/tests/servers"
 )
 
-const syncedTopic, syncSource, syncLevel = "synced.public.items", "synced-source", 6
+const syncedTopic, syncSource = "synced.public.items", "synced-source"
 
 func init() {
 	var server *servers.Postgres
 	var databases atomic.Int32
 	register(kind{name: "sync", title: "Table sync", topics: []string{syncedTopic},
-		promise: "The copy has the rows and columns of its table, even those that the cluster had lost. " +
-			"Below feature level 6, the sync refuses to start.",
-		setUp: func(t *testing.T) { server = servers.StartPostgres(t, "max_replication_slots=200") },
+		promise: "The copy has the rows and columns of its table, even those that the cluster had lost.",
+		setUp:   func(t *testing.T) { server = servers.StartPostgres(t, "max_replication_slots=200") },
 		build: func(s *site) workload {
 			return &tableSync{server: server, database: fmt.Sprint("shop", databases.Add(1)),
-				connectorWorker: connectorWorker{site: s, name: syncedTopic, ledger: s.newLedger(),
-					sinceLevel: syncLevel}}
+				connectorWorker: connectorWorker{site: s, name: syncedTopic, ledger: s.newLedger()}}
 		}})
 }
 
@@ -74,9 +71,6 @@ func (s *tableSync) step(ctx context.Context) error {
 
 func (s *tableSync) check(ctx context.Context) error {
 	source, err := s.rest.Status(ctx, syncSource)
-	if s.site.featureLevel() < syncLevel && strings.Contains(fmt.Sprint(source.Tasks), "needs feature level") {
-		return nil
-	}
 	const rows = "(SELECT coalesce(jsonb_agg(t ORDER BY id), '[]')::text FROM %s t)"
 	var want, got string
 	query := fmt.Sprintf("SELECT "+rows+", "+rows, "items", "copy.items")

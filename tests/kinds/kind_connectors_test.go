@@ -38,8 +38,6 @@ func init() {
 			}})
 }
 
-const newWorkerNote = "The worker never runs 0.4.0, which lacks the connector."
-
 var connectorReady = regexp.MustCompile(`ready url=(\S+) `)
 
 // connectorWorker is a process with one connector, whose settings only the cluster keeps.
@@ -50,8 +48,6 @@ type connectorWorker struct {
 	name, file string
 	process    *exec.Cmd
 	rest       *client.Client
-	// sinceLevel is the feature level of the first release with the connector, if some lack it.
-	sinceLevel int
 }
 
 // createConnector leaves the worker running.
@@ -89,9 +85,7 @@ func (w *connectorWorker) start(ctx context.Context) error {
 	defer log.Close()
 	process := broker.Command(w.site.t, "connect", "worker", "--group", w.name, "--listen", "127.0.0.1:0",
 		"--allow-dir", filepath.Dir(w.file), "-b", w.site.properties)
-	if w.site.featureLevel() >= w.sinceLevel {
-		process.Path = w.site.program()
-	}
+	process.Path = w.site.program()
 	process.Stdout = log
 	process.Stderr = log
 	process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -187,8 +181,6 @@ func (s *fileSource) plantLoss(ctx context.Context) error { return s.site.dropRe
 type fileSink struct {
 	connectorWorker
 	producer *kgo.Client
-	// mayRepeat is set after a setback below feature level 5, where the manual allows repeats.
-	mayRepeat bool
 }
 
 func (s *fileSink) create(ctx context.Context) error {
@@ -208,20 +200,12 @@ func (s *fileSink) stop() {
 	s.connectorWorker.stop()
 }
 
-func (s *fileSink) resume(context.Context, setback) error {
-	s.mayRepeat = s.mayRepeat || s.site.featureLevel() < 5
-	return nil
-}
-
 func (s *fileSink) step(ctx context.Context) error {
 	return s.ledger.record(func(id int) error { return sendRecord(ctx, s.producer, numbered(s.name, id)) })
 }
 
 func (s *fileSink) check(ctx context.Context) error {
 	return s.compare(ctx, func(lines, records []int) error {
-		if s.mayRepeat {
-			lines = slices.Compact(slices.Sorted(slices.Values(lines)))
-		}
 		return cmp.Or(s.ledger.exactlyOnce(lines), notCopied(records, lines))
 	})
 }

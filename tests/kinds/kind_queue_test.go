@@ -48,20 +48,8 @@ type jobQueue struct {
 }
 
 func (q *jobQueue) create(ctx context.Context) error {
-	if q.site.featureLevel() >= 5 {
-		_, err := q.site.troupe(ctx, "queue", "create", jobTopic, "--partitions", "2")
-		return err
-	}
-	if err := cmp.Or(q.site.createTopic(ctx, jobTopic, 2),
-		q.site.createTopic(ctx, deadJobTopic, 1, "errors.deadletterqueue.group.enable=true")); err != nil {
-		return err
-	}
-	return insist(ctx, func() error {
-		_, err := q.site.troupe(ctx, "config", "set", "group", jobTopic, "share.auto.offset.reset=earliest",
-			"share.delay.max.ms=172800000", "share.delivery.count.limit=10",
-			"errors.deadletterqueue.topic.name="+deadJobTopic, "errors.deadletterqueue.copy.record.enable=true")
-		return err
-	})
+	_, err := q.site.troupe(ctx, "queue", "create", jobTopic, "--partitions", "2")
+	return err
 }
 
 func (q *jobQueue) start(context.Context) (err error) {

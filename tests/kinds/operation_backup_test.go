@@ -19,10 +19,6 @@ func (r *run) backUpAndRestore() {
 		r.t.Error(err)
 	}
 	restored := startCluster(r.t, old.version)
-	restore := []string{"restore", backups}
-	if old.program == thisProgram(r.t) { // a pause of the retention would outlast the test
-		restore = append(restore, "--allow-expiry")
-	}
-	restored.expect(restore...)
+	restored.expect("restore", backups, "--allow-expiry") // a pause of the retention would outlast the test
 	r.resumeAfter(lost, restored)
 }

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/protocol"
@@ -16,14 +15,11 @@ import (
 // distance is the round trip between two regions.
 const distance = 60 * time.Millisecond
 
-// copiesUsers reports whether mirrors bring the users along.
-func (r *run) copiesUsers() bool { return *copyUsers && r.site.featureLevel() >= 5 }
-
 // mirror makes a cluster the standby of the primary. command is create or failback, with a name.
 func (r *run) mirror(standby *cluster, command ...string) {
 	r.t.Helper()
 	command = slices.Concat([]string{"mirror"}, command, []string{"--from", r.primary.farProperties})
-	if r.copiesUsers() {
+	if *copyUsers {
 		command = append(command, "--copy-users")
 	}
 	if _, ok := standby.expect(command...); !ok {
@@ -37,10 +33,10 @@ func (r *run) startStandby() *cluster {
 		w.pause()
 	}
 	standby := startCluster(r.t, r.primary.version)
-	there := &site{t: r.t, endpoints: standby.endpoints, release: standby.program, level: r.site.featureLevel()}
+	there := &site{t: r.t, endpoints: standby.endpoints, release: standby.program}
 	r.each("provisioning the standby", func(w *runner, ctx context.Context) error {
 		work, ok := w.work.(provisioner)
-		if !ok || r.copiesUsers() {
+		if !ok || *copyUsers {
 			return nil
 		}
 		return callWithin(ctx, *patience, func(ctx context.Context) error { return work.provision(ctx, there) })
@@ -124,9 +120,6 @@ func (d disaster) perform(r *run) {
 	if d.hasPauses {
 		r.letWork() // retention is checked once a second
 	}
-	if r.site.featureLevel() < 5 {
-		r.deleteRefusedTiers(east)
-	}
 	r.mirror(east, "failback", "west", "--yes")
 	r.switchOver(east, "west")
 
@@ -134,22 +127,6 @@ func (d disaster) perform(r *run) {
 	r.mirror(west, "create", "east")
 	r.awaitCopy(west, "east")
 	west.kill()
-}
-
-// deleteRefusedTiers has a topic copied anew if a failback at a held level cannot rewind its tier.
-// The dry run must announce that refusal, or the failback fails the test.
-func (r *run) deleteRefusedTiers(east *cluster) {
-	var plan protocol.MirrorPlan
-	out, err := east.try("mirror", "failback", "west", "--from", r.primary.farProperties, "--dry-run", "--json")
-	if json.Unmarshal([]byte(out), &plan) != nil {
-		r.t.Fatalf("the dry run prints %q: %v", out, err)
-	}
-	for _, topic := range plan.Topics {
-		if err != nil && strings.Contains(topic.Conflict, "level") {
-			r.t.Logf("the failback refuses %s: %s", topic.Name, topic.Conflict)
-			east.troupe("topic", "delete", topic.Name)
-		}
-	}
 }
 
 // failOver loses the primary with work that the standby lacks, and moves the workloads there. They

@@ -12,24 +12,10 @@ import (
 	"github.com/troupe-broker/troupe/tests/broker"
 )
 
-const newestLevel = 7
+// The release from which clusters are upgraded, and its feature level.
+const lastRelease, lastLevel = "d5dbb710", 7
 
-// release is an earlier version from which clusters are upgraded.
-type release struct {
-	commit string
-	level  int
-	build  func() ([]byte, error)
-}
-
-var (
-	lastRelease = newRelease("bf398504", 6)
-	release050  = newRelease("795a08f9", 5)
-	release040  = newRelease("073f6910", 4)
-)
-
-func newRelease(commit string, level int) *release {
-	return &release{commit, level, sync.OnceValues(exec.Command("../releases/build", commit).Output)}
-}
+var buildLastRelease = sync.OnceValues(exec.Command("../releases/build", lastRelease).Output)
 
 func thisProgram(t *testing.T) string {
 	path, err := broker.Executable()
@@ -37,12 +23,12 @@ func thisProgram(t *testing.T) string {
 	return path
 }
 
-func (r *release) program(t *testing.T) string {
-	dir, err := r.build()
+func releasedProgram(t *testing.T) string {
+	dir, err := buildLastRelease()
 	if err != nil {
-		t.Fatalf("tests/releases/build %s, which needs the whole git history: %v", r.commit, err)
+		t.Fatalf("tests/releases/build %s, which needs the whole git history: %v", lastRelease, err)
 	}
-	return filepath.Join(strings.TrimSpace(string(dir)), r.commit)
+	return filepath.Join(strings.TrimSpace(string(dir)), lastRelease)
 }
 
 // rollTo replaces the program of the nodes under load, and then that of the workers.
@@ -54,10 +40,10 @@ func (r *run) rollTo(v version) {
 	r.startClients()
 }
 
-// leaveRelease upgrades a cluster that runs a release, and holds its level.
+// leaveRelease upgrades a cluster that runs the last release, and holds its level.
 func (r *run) leaveRelease() {
 	if r.primary.program != thisProgram(r.t) {
-		r.rollTo(version{program: thisProgram(r.t), hold: r.from.level})
+		r.rollTo(version{program: thisProgram(r.t), hold: lastLevel})
 		r.verify("at the held level")
 	}
 }
@@ -68,12 +54,9 @@ func (r *run) upgrade() {
 	r.primary.troupe("cluster", "upgrade")
 	r.primary.hold = 0
 	r.letWork()
-	r.site.mu.Lock()
-	defer r.site.mu.Unlock()
-	r.site.level = newestLevel
 }
 
 func (r *run) rollBack() {
 	r.leaveRelease()
-	r.rollTo(version{program: r.from.program(r.t)})
+	r.rollTo(version{program: releasedProgram(r.t)})
 }

@@ -10,8 +10,8 @@ type operation struct {
 	steps string
 	// perform begins and ends with running workloads and a healthy cluster of three nodes.
 	perform func(*run)
-	// from is the release whose feature level the cluster must have, or nil.
-	from *release
+	// needsLastLevel is set if the cluster must have the feature level of the last release.
+	needsLastLevel bool
 	// raisesLevel is set if the cluster has the newest level afterwards.
 	raisesLevel bool
 }
@@ -48,17 +48,10 @@ var allOperations = []operation{
 	{name: "pause", perform: disaster{hasPauses: true}.perform,
 		steps: "The same runbook without the distance. The link stalls once, and the failback waits until " +
 			"retention has deleted the old primary's short-lived records."},
-	{name: "upgrade", perform: (*run).upgrade, from: lastRelease, raisesLevel: true,
-		steps: "A [rolling upgrade](../operate/upgrade.md#rolling-upgrade) from 0.6.0, which then raises the feature level."},
-	{name: "rollback", perform: (*run).rollBack, from: lastRelease,
+	{name: "upgrade", perform: (*run).upgrade, needsLastLevel: true, raisesLevel: true,
+		steps: "A [rolling upgrade](../operate/upgrade.md#rolling-upgrade) from 0.7.0, " +
+			"which then raises the feature level."},
+	{name: "rollback", perform: (*run).rollBack, needsLastLevel: true,
 		steps: "An upgrade with a held level, and a [rollback](../operate/upgrade.md#roll-back) " +
-			"of nodes and workers to 0.6.0."},
-	{name: "upgrade-0.5", perform: (*run).upgrade, from: release050, raisesLevel: true,
-		steps: "The same upgrade straight from 0.5.0."},
-	{name: "rollback-0.5", perform: (*run).rollBack, from: release050,
-		steps: "The same rollback for a cluster of 0.5.0."},
-	{name: "upgrade-0.4", perform: (*run).upgrade, from: release040, raisesLevel: true,
-		steps: "The same upgrade straight from 0.4.0."},
-	{name: "rollback-0.4", perform: (*run).rollBack, from: release040,
-		steps: "The same rollback for a cluster of 0.4.0."},
+			"of nodes and workers to 0.7.0."},
 }

@@ -57,9 +57,6 @@ func (r *run) recreate() {
 }
 
 func (r *run) undelete() {
-	if r.site.featureLevel() < newestLevel { // a sequence that holds the level
-		return
-	}
 	r.stopClients()
 	type topic struct{ Name, ID string }
 	var topics []topic
@@ -72,8 +69,6 @@ func (r *run) undelete() {
 		names = append(names, t.Name)
 		r.primary.troupe("config", "unset", "topic", t.Name, "deletion.protection")
 	}
-	// An upgraded cluster needs the setting.
-	r.primary.troupe("config", "set", "broker", "default", "deleted.topic.retention.ms=86400000")
 	for _, verb := range []string{"delete", "create", "delete"} {
 		r.primary.troupe(append([]string{"topic", verb}, names...)...)
 	}

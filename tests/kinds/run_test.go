@@ -22,8 +22,6 @@ type run struct {
 	runners []*runner
 	// primary is the cluster of the site.
 	primary *cluster
-	// from is the release at whose level the cluster began, or nil.
-	from *release
 }
 
 func newRun(t *testing.T, seed uint64, kinds []kind) *run {
@@ -47,7 +45,7 @@ func (r *run) perform(sequence ...operation) {
 	}()
 	r.setUp(sequence)
 	for _, op := range sequence {
-		if op.from == nil {
+		if !op.needsLastLevel {
 			r.leaveRelease()
 		}
 		op.perform(r)
@@ -56,17 +54,14 @@ func (r *run) perform(sequence ...operation) {
 	isComplete = true
 }
 
-// setUp holds the level of a release if an operation needs that.
+// setUp holds the level of the last release if an operation needs that.
 func (r *run) setUp(sequence []operation) {
 	v := version{program: thisProgram(r.t)}
-	r.site.level = newestLevel
-	if i := slices.IndexFunc(sequence, func(op operation) bool { return op.from != nil }); i >= 0 {
-		r.from = sequence[i].from
-		r.site.level = r.from.level
-		v.hold = r.from.level
-		if i == 0 {
-			v = version{program: r.from.program(r.t)}
-		}
+	switch i := slices.IndexFunc(sequence, func(op operation) bool { return op.needsLastLevel }); {
+	case i == 0:
+		v = version{program: releasedProgram(r.t)}
+	case i > 0:
+		v.hold = lastLevel
 	}
 	r.moveTo(startCluster(r.t, v))
 	r.each("creating", (*runner).create)

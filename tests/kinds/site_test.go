@@ -45,7 +45,6 @@ type site struct {
 
 	mu       sync.Mutex
 	release  string
-	level    int
 	setbacks []setback
 	ledgers  int
 }
@@ -64,13 +63,6 @@ func (s *site) program() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.release
-}
-
-// featureLevel returns the level of the cluster.
-func (s *site) featureLevel() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.level
 }
 
 // mayHaveUndone reports whether a setback may have undone a request with these times of its start

@@ -23,7 +23,7 @@ var (
 	seeds          = flag.Int("seeds", 0, "the number of sequences; with TROUPE_FULL=all, 50 by default")
 	atOnce         = flag.Int("at-once", 2, "the number of operations or sequences that run at the same time")
 	patience       = flag.Duration("patience", 90*time.Second, "how long to wait for a state")
-	copyUsers      = flag.Bool("copy-users", true, "let mirrors copy users if the feature level allows it")
+	copyUsers      = flag.Bool("copy-users", true, "let mirrors copy users")
 	update         = flag.Bool("update", false, "write "+pagePath)
 )
 
@@ -86,10 +86,8 @@ func drawSequence(seed uint64, from []operation) (sequence []operation) {
 	for len(sequence) < 3 && len(from) > 0 {
 		op := from[chance.IntN(len(from))]
 		sequence = append(sequence, op)
-		if op.from != nil {
-			from = slices.DeleteFunc(slices.Clone(from), func(next operation) bool {
-				return next.from != nil && (op.raisesLevel || next.from != op.from)
-			})
+		if op.raisesLevel {
+			from = slices.DeleteFunc(slices.Clone(from), func(next operation) bool { return next.needsLastLevel })
 		}
 	}
 	return sequence

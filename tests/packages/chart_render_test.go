@@ -89,7 +89,7 @@ func TestChartRendersLogins(t *testing.T) {
 		all, port := render(t, chart, values("logins"), inline(t, r.values)), ":9093"
 		if r.open["sam"] == allPorts {
 			port = ":9092"
-			omits(t, all["ConfigMap/troupe"], "allowed.users") // release 0.4.0 lacks it
+			omits(t, all["ConfigMap/troupe"], "allowed.users")
 		} else {
 			contains(t, all["ConfigMap/troupe"], "private.scram-sha-512.sasl.scram.allowed.users=admin,")
 		}
@@ -122,12 +122,19 @@ func TestChartRendersWorkersClosedToScrapers(t *testing.T) {
 	contains(t, closed["NetworkPolicy/troupe"], "prometheus")
 }
 
-// TestChartRendersWithOldDefaults does what "helm upgrade --reuse-values" does.
+// TestChartRendersWithOldDefaults does what "helm upgrade --reuse-values" does. Each such upgrade
+// passes the defaults on, so those of the first chart, from release 0.4.0, can still be in use.
 func TestChartRendersWithOldDefaults(t *testing.T) {
 	t.Parallel()
+	for _, commit := range []string{"073f6910", lastRelease} {
+		t.Run(commit, func(t *testing.T) { renderWithDefaultsOf(t, commit) })
+	}
+}
+
+func renderWithDefaultsOf(t *testing.T, commit string) {
 	dir := t.TempDir()
 	must(t, os.CopyFS(dir, os.DirFS(chart)))
-	replaceFile(t, dir+"/values.yaml", read(t, releasedChart(t, release040)+"/values.yaml"))
+	replaceFile(t, dir+"/values.yaml", read(t, releasedChart(t, commit)+"/values.yaml"))
 	hashes := regexp.MustCompile(`release[:=]\w+`)
 	for _, more := range []string{"replicas=3", "apply.topics[0].name=a,prometheusRule.enabled=true,dashboard.enabled=true"} {
 		old := render(t, dir, values("everything"), "--set", more)

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// The commits of releases. Each is also the tag of the image with that release's binary.
-const release040, release050, release060 = "073f6910", "795a08f9", "bf398504"
+// lastRelease is a commit, and also the tag of the image with that release's binary.
+const lastRelease = "d5dbb710"
 
 // releasedChart returns the folder with a release's chart.
 func releasedChart(t *testing.T, commit string) string {
@@ -23,15 +23,15 @@ func releasedChart(t *testing.T, commit string) string {
 	return dir
 }
 
-// installRelease runs three nodes with the chart and the binary of a release.
-func installRelease(t *testing.T, commit, values string) *secured {
+// installRelease runs three nodes with the chart and the binary of the last release.
+func installRelease(t *testing.T, values string) *secured {
 	s := newSecured(startForChart(t))
-	built := strings.TrimSpace(output(t, exec.Command("../releases/build", commit)))
-	output(t, exec.Command("install", filepath.Join(built, commit), s.engine.root))
+	built := strings.TrimSpace(output(t, exec.Command("../releases/build", lastRelease)))
+	output(t, exec.Command("install", filepath.Join(built, lastRelease), s.engine.root))
 	s.publishKeys()
-	output(t, s.command("helm", "install", "troupe", releasedChart(t, commit), inline(t, values),
+	output(t, s.command("helm", "install", "troupe", releasedChart(t, lastRelease), inline(t, values),
 		"--wait", "--timeout=8m",
-		"--set=tls.enabled=true,tls.existingSecret=certificate,rollout.minReadySeconds=1,image.tag="+commit))
+		"--set=tls.enabled=true,tls.existingSecret=certificate,rollout.minReadySeconds=1,image.tag="+lastRelease))
 	return s
 }
 
@@ -47,20 +47,14 @@ func (s *secured) roll(l *load, what string, command *exec.Cmd) {
 	l.progress(what)
 }
 
-func TestChartUpgradesFromRelease(t *testing.T) { upgradeChart(t, release060) }
-
-func TestChartUpgradesFrom050(t *testing.T) { upgradeChart(t, release050) }
-
-func TestChartUpgradesFrom040(t *testing.T) { upgradeChart(t, release040) }
-
-func upgradeChart(t *testing.T, commit string) {
+func TestChartUpgradesFromRelease(t *testing.T) {
 	oauth := inline(t, `
 image: {tag: new}
 volumes: [{name: issuer, secret: {secretName: issuer}}]
 volumeMounts: [{name: issuer, mountPath: /issuer}]
 config: {listener.name.internal.sasl.enabled.mechanisms: OAUTHBEARER, `+issuerSettings+`}`)
 	withPasswords := func(t *testing.T) (*secured, *load) {
-		s := installRelease(t, commit, `{auth: {enabled: true}, external: {enabled: true, domain: kafka.test},
+		s := installRelease(t, `{auth: {enabled: true}, external: {enabled: true, domain: kafka.test},
   connect: {enabled: true, replicas: 1}}`)
 		login := scram.Auth{User: "admin", Pass: s.secret("troupe")["admin-password"]}.AsSha512Mechanism()
 		return s, startLoad(s.kubelet, "troupe-1.kafka.test:9094", kgo.Dialer(s.dialTLS), kgo.SASL(login))
@@ -82,8 +76,7 @@ config: {listener.name.internal.sasl.enabled.mechanisms: OAUTHBEARER, `+issuerSe
 		l.verify()
 	})
 	t.Run("mtls", func(t *testing.T) {
-		s := installRelease(t, commit,
-			"config: {ssl.client.auth: required, ssl.truststore.location: /etc/troupe/tls/ca.crt}")
+		s := installRelease(t, "config: {ssl.client.auth: required, ssl.truststore.location: /etc/troupe/tls/ca.crt}")
 		defer s.close()
 		l := startLoad(s.kubelet, "troupe:9092", kgo.Dialer(s.visitor("cleo").dial))
 		s.roll(l, "new image", s.helm("--reuse-values", "--wait", "--set=image.tag=1"))

@@ -61,7 +61,7 @@ func (p *pod) inContainer(spec containerSpec, args ...string) *exec.Cmd {
 		must(p.t, os.MkdirAll(e.root+m.MountPath, 0o755))
 		mounts += fmt.Sprintf("mount --bind -o %s '%s' '%s'\n", map[bool]string{true: "ro", false: "rw"}[m.ReadOnly], p.directory(m.Name), e.root+m.MountPath)
 	}
-	if tag := spec.Image[strings.LastIndex(spec.Image, ":")+1:]; tag == release040 || tag == release050 {
+	if tag := spec.Image[strings.LastIndex(spec.Image, ":")+1:]; tag == lastRelease {
 		mounts += fmt.Sprintf("mount --bind '%s/%s' '%[1]s/usr/bin/troupe'\n", e.root, tag)
 	}
 	env, own := p.expand(p.kubelet.apiServer, spec)
