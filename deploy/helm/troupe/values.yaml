@@ -84,8 +84,6 @@ rollout:
   scaleGuard: true
   # CPU and memory of the operator, the hooks and the init container.
   resources: {requests: {cpu: 10m, memory: 256Mi}}
-  # A TLS Secret for reaching 0.4.0 nodes that require client certificates. Defaults to the nodes' own.
-  clientCertificate: ""
   # Extra labels for the pods of the operator and the scale hook.
   podLabels: {}
   # Extra annotations for the pods of the operator and the scale hook.

@@ -1,8 +1,7 @@
 {{/*
 The values "config" and "env" decide how clients log in. The chart's own pods always use SCRAM-SHA-512: on port 9092
 while that accepts them, and otherwise on the listener PRIVATE. Every node with logins opens PRIVATE, so it is there
-before a change closes 9092. Default values need no setting or flag that release 0.4.0 lacks, because old values can
-name its image.
+before a change closes 9092.
 */}}
 
 {{- define "troupe.ownUsers" }}admin,troupe-connect,troupe-console,troupe-metrics{{ end }}

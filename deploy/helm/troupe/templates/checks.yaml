@@ -13,7 +13,7 @@
 {{- fail "tls.enabled needs exactly one of tls.existingSecret and tls.certManager.enabled" }}
 {{- end }}
 {{- if and (not $v.tls.enabled) (or $v.tls.existingSecret $v.tls.certManager.enabled $v.external.tlsSecret
-  $v.console.clientCertificate $v.rollout.clientCertificate ($v.apply).clientCertificate) }}
+  $v.console.clientCertificate ($v.apply).clientCertificate) }}
 {{- fail "a certificate is configured, but nothing would be encrypted: set tls.enabled=true" }}
 {{- end }}
 {{- if or (and $v.auth.users (not $v.auth.enabled)) (and $v.auth.superUsers (not $logins.hasACLs)) }}

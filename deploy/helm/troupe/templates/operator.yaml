@@ -8,8 +8,6 @@
 
 {{- $name := include "troupe.name" . }}{{ $users := include "troupe.users" . | fromYamlArray -}}
 {{- $logins := include "troupe.logins" . | fromJson -}}
-{{- /* The certificate is for nodes of release 0.4.0, which have no private listener. */ -}}
-{{- $certificate := .Values.rollout.clientCertificate | default (ternary (include "troupe.tlsSecret" .) "" $logins.needsCertificate.internal) -}}
 {{ include "troupe.account" (list . "-operator" "operator" dict (include "troupe.operatorRules" .)) }}
 {{- if $logins.hasLogins }}
 {{- $listed := list }}
@@ -53,7 +51,6 @@ spec:
             - --users=/etc/troupe/users/users.json
             {{- end }}
             {{- include "troupe.clientArgs" (list . "admin") | nindent 12 }}
-            {{- include "troupe.certificateArgs" $certificate | nindent 12 }}
             {{- include "troupe.recoveryOperatorArgs" . | nindent 12 }}
           env:
             - {name: TROUPE_BOOTSTRAP, value: {{ include "troupe.seeds" (list . (include "troupe.ownPort" .)) | quote }}}
@@ -69,13 +66,11 @@ spec:
           volumeMounts:
             {{- include "troupe.clientMounts" . | nindent 12 }}
             {{- include "troupe.tmpMount" list | nindent 12 }}
-            {{- include "troupe.certificateMount" $certificate | nindent 12 }}
             {{- if $logins.hasLogins }}
             - {name: users, mountPath: /etc/troupe/users, readOnly: true}
             {{- end }}
       volumes:
         {{- include "troupe.clientVolumes" . | nindent 8 }}
-        {{- include "troupe.certificateVolume" $certificate | nindent 8 }}
         {{- if $logins.hasLogins }}
         - name: users
           projected:
