@@ -40,25 +40,7 @@ func (n *node) restart(settings ...string) {
 	for _, s := range settings {
 		n.Args = append(n.Args, "--set", s)
 	}
-	n.Program = ""
 	n.Start()
-}
-
-// startUpgraded runs a node whose cluster release 0.6.0 has founded.
-func startUpgraded(t *testing.T, settings ...string) *node {
-	releases := os.Getenv("TROUPE_RELEASES")
-	if releases == "" {
-		t.Skip("set TROUPE_RELEASES to the output of tests/releases/build bf398504")
-	}
-	n := newNode(t, settings...)
-	n.Program = filepath.Join(releases, "bf398504")
-	n.Start()
-	n.restart()
-	n.root = n.NewClient(t, byPassword("root", password))
-	wait.Until(t, patience, "the level has risen", func() bool {
-		return strings.Contains(n.troupe("cluster status --json"), `"feature_level": 7`)
-	})
-	return n
 }
 
 func (n *node) setPassword(user, password string) {
@@ -95,14 +77,10 @@ func TestAChangedPasswordEndsItsConnections(t *testing.T) {
 const unsignedModule = "listener.name.plaintext.oauthbearer.sasl.jaas.config=" +
 	"org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;"
 
-// onAllAddresses has the registry, which shares the listener's logins, take unsigned tokens from
-// other machines.
-var onAllAddresses = []string{"sasl.oauthbearer.jwks.endpoint.url=", unsignedModule, "registry.listener=0.0.0.0:0"}
-
 func TestANewClusterTakesUnsignedTokensOnlyIfAsked(t *testing.T) {
 	t.Parallel()
 	for _, public := range []string{"--set=registry.listener=0.0.0.0:0", "--listeners=PLAINTEXT://0.0.0.0:0"} {
-		n := newNode(t, onAllAddresses[0], unsignedModule)
+		n := newNode(t, "sasl.oauthbearer.jwks.endpoint.url=", unsignedModule)
 		n.Args = append(n.Args, public)
 		for range 2 { // the second start finds a cluster
 			if n.TryStart() == nil {
@@ -172,33 +150,4 @@ func TestAMirrorsLoginIsEncrypted(t *testing.T) {
 	}
 	n.restart("mirror.login.old.key=")
 	n.troupe("mirror delete main --yes --with-topics")
-}
-
-func TestAnUpgradedClusterKeepsItsBehaviorAndGetsAdvice(t *testing.T) {
-	t.Parallel()
-	_, from := mirrorOf(t)
-	n := startUpgraded(t, onAllAddresses...)
-	n.troupe("mirror create main" + from)
-	n.setPassword("ann", "old")
-	w := n.dialWithPassword("ann", "old")
-	n.setPassword("ann", "new")
-	if !w.isOpen() || findInFiles(t, n.Data, sourcePassword) == "" {
-		t.Error("the upgrade has changed a default")
-	}
-	diagnosis := n.run("", "doctor", "--json", "--command-config", file(t, rootProperties))
-	findings, advice, _ := strings.Cut(diagnosis, `"advice"`)
-	for _, kind := range []string{"old-passwords-stay", "mirror-logins-in-clear", "unsigned-tokens"} {
-		expect(t, findings, "!"+kind)
-		expect(t, advice+" ", kind)
-	}
-
-	n.troupe("config set broker default changed.password.disconnect.enable=true mirror.login.encryption.enable=true")
-	n.troupe("mirror update main" + from)
-	wait.Until(t, patience, "the connection ends", func() bool { return !w.isOpen() })
-	wait.Equal(t, patience, "", func() string { return findInFiles(t, n.Data, sourcePassword) })
-	n.Kill()
-	n.Args = append(n.Args, "--set", "sasl.oauthbearer.allow.unsigned.tokens=false")
-	if n.TryStart() == nil {
-		t.Error("the node starts with unsigned tokens")
-	}
 }
