@@ -204,10 +204,14 @@ func (n *node) checkWork(t *testing.T) {
 	checkLog(t, n.Log())
 }
 
+// troublePattern does not match the setting share.delay.unreadable.
+var troublePattern = regexp.MustCompile(
+	`.*(level=ERROR|could not be decoded|cannot be read|not understood|[^.]unreadable).*`)
+
 // checkLog fails if a program has logged an error, or has met something that it cannot read.
 func checkLog(t *testing.T, log string) {
 	t.Helper()
-	if line := regexp.MustCompile(`.*(level=ERROR|could not be decoded|cannot be read|not understood|unreadable).*`).FindString(log); line != "" {
+	if line := troublePattern.FindString(log); line != "" {
 		t.Errorf("the log has: %s", line)
 	}
 }

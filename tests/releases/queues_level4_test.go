@@ -70,8 +70,8 @@ func TestQueuesOfLevel4(t *testing.T) {
 				t.Parallel()
 				n := withoutLogins(startBroker(t, thisProgram, t.TempDir(), smallQueues))
 				n.awaitLevel(t, newestLevel)
-				// A backup of 0.4.0 does not name its level, so the operator supplies the settings.
-				if r.level == 4 {
+				// A backup from level 4 names no level, so the operator sets the rules.
+				if name == "level-4" {
 					for group := range level4Delays {
 						n.troupe(t, "config set group "+group, level4Settings(group)...)
 					}
