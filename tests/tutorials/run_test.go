@@ -26,9 +26,9 @@ import (
 // run is a tutorial with its feeder and its process.
 type run struct {
 	tutorial
-	t                   *testing.T
-	addr, registry, dir string
-	admin               *kadm.Client
+	site
+	t     *testing.T
+	admin *kadm.Client
 	// log has the output of all processes.
 	log *os.File
 
@@ -48,22 +48,22 @@ type run struct {
 	received map[string][]*kgo.Record
 }
 
-func newRun(t *testing.T, tut tutorial, python, addr, registry string) *run {
-	r := &run{tutorial: tut, t: t, addr: addr, registry: registry, dir: t.TempDir(), records: tut.input(), upgradedAt: upgradeAt,
+func newRun(t *testing.T, tut tutorial, python string, s site) *run {
+	r := &run{tutorial: tut, site: s, t: t, records: tut.input(s.seed), upgradedAt: upgradeAt,
 		tails: map[string]*broker.Tail{}, received: map[string][]*kgo.Record{}}
-	client, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.MetadataMinAge(50*time.Millisecond))
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.addr), kgo.MetadataMinAge(50*time.Millisecond))
 	r.require(err)
 	r.admin = kadm.NewClient(client)
 	t.Cleanup(client.Close)
-	r.log, err = os.Create(filepath.Join(r.dir, "log"))
+	r.log, err = os.Create(filepath.Join(t.TempDir(), "log"))
 	r.require(err)
 	t.Cleanup(func() {
 		r.log.Close()
 		if text, _ := os.ReadFile(r.log.Name()); t.Failed() {
-			t.Logf("the seed is %d, and the processes have logged:\n%s", *seed, text[max(0, len(text)-4000):])
+			t.Logf("the seed is %d, and the processes have logged:\n%s", s.seed, text[max(0, len(text)-4000):])
 		}
 	})
-	feeder := r.command(python, "feed.py", addr, registry)
+	feeder := r.command(python, "feed.py", s.addr, s.registry)
 	in, inErr := feeder.StdinPipe()
 	out, outErr := feeder.StdoutPipe()
 	r.require(errors.Join(inErr, outErr, feeder.Start()))
@@ -97,15 +97,18 @@ func (r *run) createTopics(partitions int32) {
 			counts[name] = partitions
 		}
 	}
-	outputs := slices.Concat(r.outputs, r.afterReset)
-	for _, out := range outputs {
+	for _, out := range slices.Concat(r.outputs, r.afterReset) {
 		counts[out.topic] = 1
 	}
 	for name, n := range counts {
 		_, err := r.admin.CreateTopic(r.t.Context(), n, 1, nil, name)
 		r.require(err)
 	}
-	for _, out := range outputs {
+}
+
+// followOutputs prepares to read the outputs from their start.
+func (r *run) followOutputs() {
+	for _, out := range slices.Concat(r.outputs, r.afterReset) {
 		r.tails[out.topic] = broker.NewTail(r.t, r.addr, out.topic)
 	}
 }
@@ -127,7 +130,9 @@ func (r *run) feedOneByOne(end int) {
 }
 
 func (r *run) start(program string, version int) {
-	process, ended := r.command(program, "-b", r.addr, "-registry", r.registry, "-dir", r.dir, "-version", fmt.Sprint(version), r.name), make(chan struct{})
+	process := r.command(program, "-b", r.addr, "-registry", r.registry, "-dir", filepath.Join(r.dir, r.name),
+		"-version", fmt.Sprint(version), r.name)
+	ended := make(chan struct{})
 	r.require(process.Start())
 	go func() {
 		process.Wait()

@@ -6,7 +6,6 @@ import (
 	"flag"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,7 +16,9 @@ import (
 	"github.com/troupe-broker/troupe/sdk/schema"
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/long"
+	"github.com/troupe-broker/troupe/tests/releases/archive"
 	"github.com/troupe-broker/troupe/tests/servers"
+	"github.com/troupe-broker/troupe/transport/freeport"
 )
 
 // asProgram is the variable that has the test binary run main.
@@ -38,8 +39,8 @@ func TestMain(m *testing.M) {
 
 // The input of a tutorial has four parts, which end at these records.
 const (
-	// The opening is within the limits of 0.3.0: it spans less than a window, and does not change a
-	// row that a stream looks up.
+	// The opening is the input of the fixture. It spans less than a window, and does not change a row
+	// that a stream looks up.
 	openingEnd = 200
 	backlogEnd = 2400
 	// The records up to the upgrade arrive one by one.
@@ -74,8 +75,8 @@ type tutorial struct {
 }
 
 // input returns the records of about twelve hours, in the order of their times.
-func (tut tutorial) input() (all []record) {
-	r, now := rand.New(rand.NewPCG(*seed, 0)), time.Date(2024, time.March, 1, 0, 0, 0, 0, time.UTC)
+func (tut tutorial) input(seed uint64) (all []record) {
+	r, now := rand.New(rand.NewPCG(seed, 0)), time.Date(2024, time.March, 1, 0, 0, 0, 0, time.UTC)
 	for i := range inputEnd {
 		now = now.Add(time.Second)
 		if i >= openingEnd {
@@ -87,25 +88,52 @@ func (tut tutorial) input() (all []record) {
 	return all
 }
 
-// eachTutorial runs a test for all tutorials side by side, on one broker.
-func eachTutorial(t *testing.T, test func(*run)) {
+// site is a broker with a registry, on which all tutorials run.
+type site struct {
+	addr, registry string
+	// dir has the broker's directory, and one for the stores of each tutorial.
+	dir string
+	// seed is that of the inputs.
+	seed uint64
+}
+
+func startSite(t *testing.T, program, dir string, seed uint64) (*broker.Broker, site) {
+	registry, err := freeport.Find(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := broker.New(t, filepath.Join(dir, "data"), "--registry", registry[0], "--set=log.retention.ms=-1",
+		"--set=offsets.retention.minutes=52560000", "--set=log.cleaner.delete.retention.ms=3153600000000",
+		"--set=group.initial.rebalance.delay.ms=0")
+	b.Program = program
+	if program != "" {
+		b.Args = append(b.Args, "--set=journal.file.bytes=65536", "--set=journal.files=2",
+			"--set=offsets.topic.num.partitions=2", "--set=transaction.state.log.num.partitions=2")
+	}
+	b.Start()
+	return b, site{addr: b.Addr, registry: "http://" + registry[0], dir: dir, seed: seed}
+}
+
+// eachTutorial runs a test for all tutorials side by side.
+func (s site) eachTutorial(t *testing.T, test func(*run)) {
 	python := servers.ConfluentPython(t)
-	addr, url := broker.ServeKafkaAndRegistry(t, map[string]string{"log.retention.ms": "-1"})
-	registry, err := schema.Connect(t.Context(), url)
+	registry, err := schema.Connect(t.Context(), s.registry)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var all sync.WaitGroup
 	for _, tut := range tutorials(registry) {
-		all.Go(func() { t.Run(tut.name, func(t *testing.T) { test(newRun(t, tut, python, addr, url)) }) })
+		all.Go(func() { t.Run(tut.name, func(t *testing.T) { test(newRun(t, tut, python, s)) }) })
 	}
 	all.Wait()
 }
 
 func TestBacklogKillAndUpgrade(t *testing.T) {
 	t.Parallel()
-	eachTutorial(t, func(r *run) {
+	_, s := startSite(t, "", t.TempDir(), *seed)
+	s.eachTutorial(t, func(r *run) {
 		r.createTopics(4)
+		r.followOutputs()
 		r.feed(backlogEnd)
 		r.start(os.Args[0], 1)
 		r.awaitFirstCommit()
@@ -123,17 +151,17 @@ func TestBacklogKillAndUpgrade(t *testing.T) {
 	})
 }
 
-func TestContinuesTheLastRelease(t *testing.T) {
+// fixture has a broker's directory and the stores of each tutorial's first version, all from
+// release 0.3.0. The applications were killed after they had processed the opening of fixtureSeed.
+const fixture, fixtureSeed = "../releases/testdata/35025f38/tutorials", 1
+
+func TestContinuesTheStateOf030(t *testing.T) {
 	long.Skip(t)
 	t.Parallel()
-	released := buildWithRelease(t, "35025f38")
-	eachTutorial(t, func(r *run) {
-		r.createTopics(map[bool]int32{true: 1, false: 4}[r.needsOrder])
-		r.feed(openingEnd)
-		r.start(released, 1)
-		r.compare("with 0.3.0")
-		r.kill()
-
+	_, s := startSite(t, "", archive.Unpack(t, fixture), fixtureSeed)
+	s.eachTutorial(t, func(r *run) {
+		r.fed = openingEnd
+		r.followOutputs()
 		r.feed(upgradeAt)
 		r.start(os.Args[0], 1)
 		r.compare("on the state of 0.3.0")
@@ -181,20 +209,4 @@ func (r *run) upgradeWithReset() {
 	r.start(os.Args[0], 3)
 	r.compare("after the reset")
 	r.stop()
-}
-
-// buildWithRelease builds the program in the source of a release, and returns its path.
-func buildWithRelease(t *testing.T, commit string) string {
-	dir := t.TempDir()
-	const script = `set -e
-		../releases/source "$1" "$2"
-		to=$2/tests/tutorials
-		mkdir "$to"
-		cp -r schemas ./*.go "$to"
-		cp testdata/java.go "$to"
-		go -C "$to" build -tags=pebblegozstd,integration -buildvcs=false -o "$2/tutorials" .`
-	if out, err := exec.Command("sh", "-c", script, "sh", commit, dir).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	return filepath.Join(dir, "tutorials")
 }
