@@ -22,15 +22,13 @@ const (
 	workers = "apps/connect sdk/connect "
 )
 
-const (
-	allRounds   = "TROUPE_FULL=all"
-	allReleases = "0.1.0 0.2.0 0.3.0 0.4.0 0.5.0 0.6.0"
-)
+const allRounds = "TROUPE_FULL=all"
 
 // setupJobs have the times that they take after a change of the broker. Installed tools and built
 // releases take none. Compilers take two lanes, so that no package is compiled twice at once.
 func setupJobs() []*job {
 	const install = `flock "$BIN" ` // package managers do not run side by side
+	const peerClient = "tests/peers/clients/run "
 	const static = "CGO_ENABLED=0 go build -o /dev/null ./cmd/troupe"
 	compile := func(v variant) string { return "go build '" + strings.Join(buildFlags[v], "' '") + "' " }
 	jobs := []*job{
@@ -53,12 +51,9 @@ func setupJobs() []*job {
 		{name: "podman", script: install + ".ci/container-tools"},
 		{name: "emulators", script: install + ".ci/platform-tools"},
 		{name: "librdkafka-c", script: install + suite + "librdkafka-c -k ^0001", usual: times{10, 5}},
-		{name: "0.1.0", script: "tests/releases/build bc3b64f"},
-		{name: "0.2.0", script: "tests/releases/build 2bc27bd"},
-		{name: "0.3.0", script: "tests/releases/build 35025f38"},
-		{name: "0.4.0", script: "tests/releases/build 073f6910"},
-		{name: "0.5.0", script: "tests/releases/build 795a08f9"},
-		{name: "0.6.0", script: "tests/releases/build bf398504"},
+		{name: "default-clients", script: install + peerClient + "java </dev/null\n" +
+			install + peerClient + "librdkafka </dev/null"},
+		{name: "last-release", script: "tests/releases/build d5dbb710"},
 		{name: "race-build", script: compile(race) + `-o "$BIN/race/" ./cmd/troupe`, lanes: 2, usual: times{120, 200}},
 		{name: "synctests-build", script: compile(synctests) + "./sdk/chaos ./sdk/streams ./apps/mirror",
 			lanes: 2, usual: times{30, 50}},
@@ -88,11 +83,11 @@ func fixedJobs() []*job {
 		{name: "lint/systems", script: ".ci/release --check"},
 		{name: "lint/rules", packages: "tests/rules"},
 		{name: "core/kills", packages: "tests/chain"},
+		{name: "core/old-clusters", packages: "tests/releases", run: "^Test(Cluster|HeldLevel|DefaultsDoNot)"},
 		{name: "core/releases", packages: "tests/releases"},
-		{name: "core/upgrade", packages: "tests/upgrade", run: "TestHeldClusterReturns", subtests: "bf398504",
-			needs: "0.6.0"},
-		{name: "core/compare", packages: "tests/compare", run: "TwoBuilds", needs: "deploy 0.6.0"},
-		{name: "core/in-place", packages: "tests/compare", run: "InPlace", subtests: "bf398504", needs: "0.6.0"},
+		{name: "core/upgrade", packages: "tests/upgrade", run: "RollingUpgrade", needs: "last-release default-clients"},
+		{name: "core/compare", packages: "tests/compare", run: "TwoBuilds", needs: "deploy last-release"},
+		{name: "core/in-place", packages: "tests/compare", run: "InPlace", needs: "last-release"},
 		{name: "core/rights", packages: "tests/rights"},
 		{name: "core/node", script: sim + "--seeds " + amount("200", "20000")},
 		{name: "core/cluster", script: sim + "--nodes 3 --seeds " + amount("40", "2000")},
@@ -152,22 +147,13 @@ func operationJobs() []*job {
 			operation("balance", ""), operation("disk", ""), operation("rack", ""), operation("partitions", ""),
 			operation("recreate", ""), operation("restore", ""), operation("promotion", ""),
 			operation("undelete", ""), operation("failover", ""), operation("pause", ""),
-			operation("upgrade", "0.6.0"), operation("rollback", "0.6.0"),
-			operation("upgrade-0.5", "0.5.0"), operation("rollback-0.5", "0.5.0"),
-			operation("upgrade-0.4", "0.4.0"), operation("rollback-0.4", "0.4.0"),
-			job{name: "sequences", run: "Sequences", flags: "-seeds " + amount("1", "50"),
-				needs: "0.4.0 0.5.0 0.6.0"},
+			operation("upgrade", "last-release"), operation("rollback", "last-release"),
+			job{name: "sequences", run: "Sequences", flags: "-seeds " + amount("1", "50"), needs: "last-release"},
 			job{name: "rest"}),
-		group(job{name: "upgrade", packages: "tests/upgrade", watches: broker, needs: allReleases},
-			job{name: "editions", run: "Edition", watches: "actors/share"},
-			job{name: "rollback", run: "HeldCluster"},
-			job{name: "commands", run: "ReleasedCommands|WaitForAllNodes"},
-			job{name: "rolling", run: "TestUpgrade"},
-			job{name: "rest"}),
-		group(job{name: "compare", packages: "tests/compare", needs: "deploy 0.4.0 0.5.0"},
-			job{name: "0.5", run: "ComparedWith050", watches: "cmd/troupe"},
-			job{name: "in-place-0.5", run: "InPlace", watches: "cmd/troupe sdk/admin"},
-			job{name: "older", watches: workers + "actors/share"}),
+		[]*job{
+			{name: "upgrade/commands", packages: "tests/upgrade", watches: broker + "cmd/troupe", needs: "last-release"},
+			{name: "compare/rest", packages: "tests/compare", watches: "cmd/troupe docs/reference"},
+		},
 		group(job{name: "mirror", packages: "tests/mirror", watches: "apps/mirror"},
 			job{name: "known", run: `TestM\d`},
 			job{name: "rest"},
@@ -179,7 +165,7 @@ func operationJobs() []*job {
 		group(job{name: "operations"},
 			job{name: "commands", packages: "cmd/..."},
 			job{name: "apply", packages: "apps/kubernetes tests/apply", watches: "apps/apply apps/manifest apps/security"},
-			job{name: "teams", packages: "tests/teams", needs: "0.6.0",
+			job{name: "teams", packages: "tests/teams",
 				watches: ports + "actors/broker apps/security apps/callers apps/proxy apps/console apps/mirror"},
 			job{name: "backups", packages: "apps/backups"},
 			job{name: "kafkatools", packages: "tests/kafkatools", watches: "apps/kafkatools"},
@@ -294,7 +280,7 @@ func connectorJobs() []*job {
 		group(job{name: "pipelines", packages: "tests/connect", watches: workers},
 			job{name: "sync-trouble", run: "^TestSyncCommand(InTrouble|Types)",
 				watches: "apps/connect/tables/tablecli"},
-			job{name: "sync", run: "^TestSync(Command|Tutorial)", needs: "0.6.0",
+			job{name: "sync", run: "^TestSync(Command|Tutorial)",
 				watches: "apps/connect/tables/tablecli docs/connect/table-sync.md"},
 			job{name: "debezium", run: "EqualDebeziums", watches: capture},
 			job{name: "migrations", run: "TestMigrations", watches: capture +
@@ -308,7 +294,7 @@ func connectorJobs() []*job {
 			job{name: "iceberg", run: "Iceberg|ToAQuery|SecondWriter", watches: "apps/connect/connectors/iceberg"},
 			job{name: "mysql", run: "MySQL", watches: "apps/connect/connectors/mysql"},
 			job{name: "postgres", run: "Killed|ToABucket", watches: runtime + "apps/connect/connectors/postgres"},
-			job{name: "rest", needs: "0.3.0"}),
+			job{name: "rest"}),
 	)
 }
 
@@ -333,15 +319,9 @@ func deployJobs() []*job {
 			job{name: "founders", run: "ChartRecoversWithout"},
 			job{name: "restore-cluster", run: "ChartRestoresCluster"},
 			job{name: "restore-topics", run: "ChartRestoresTopics"},
-			job{name: "upgrade-oauth", run: "FromRelease", subtests: "oauth", needs: "0.6.0"},
-			job{name: "upgrade-mtls", run: "FromRelease", subtests: "mtls", needs: "0.6.0"},
-			job{name: "upgrade", run: "FromRelease", needs: "0.6.0"},
-			job{name: "upgrade-0.5-oauth", run: "From050", subtests: "oauth", needs: "0.5.0"},
-			job{name: "upgrade-0.5-mtls", run: "From050", subtests: "mtls", needs: "0.5.0"},
-			job{name: "upgrade-0.5", run: "From050", needs: "0.5.0"},
-			job{name: "upgrade-0.4-oauth", run: "From040", subtests: "oauth", needs: "0.4.0"},
-			job{name: "upgrade-0.4-mtls", run: "From040", subtests: "mtls", needs: "0.4.0"},
-			job{name: "upgrade-0.4", run: "From040", needs: "0.4.0"},
+			job{name: "upgrade-oauth", run: "FromRelease", subtests: "oauth", needs: "last-release"},
+			job{name: "upgrade-mtls", run: "FromRelease", subtests: "mtls", needs: "last-release"},
+			job{name: "upgrade", run: "FromRelease", needs: "last-release"},
 			job{name: "rest", run: "TestChart", watches: "deploy/helm"}),
 		group(job{name: "platforms", packages: "tests/packages", needs: "emulators"},
 			job{name: "arm64", run: "OnArm64", needs: "arm64-build", role: ungated},

@@ -39,5 +39,5 @@ func findDistinctClicks(t *streams.Topology, _ *schema.Registry, version int) {
 		return
 	}
 	byPage := streams.GroupBy(distinct, "by-page", func(_ string, c Click) string { return c.URL }, sdk.String())
-	streams.Count(byPage, "visits").Stream().Encoded(sdk.String(), javaLong).To("page-visits")
+	streams.Count(byPage, "visits").Stream().Encoded(sdk.String(), sdk.Long()).To("page-visits")
 }

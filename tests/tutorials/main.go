@@ -8,7 +8,7 @@
 //		-registry http://127.0.0.1:8081 -dir /tmp/state words
 //
 // Its tests feed it from Python, kill it, upgrade it, and compare its results with those of a batch
-// computation. They also build it against release 0.3.0, so only java.go may use newer names.
+// computation. A fixture has the state of the first versions, so those must stay as they are.
 package main
 
 import (

@@ -60,7 +60,8 @@ type visit struct {
 }
 
 func checkFraud(t *streams.Topology, registry *schema.Registry, _ int) {
-	byCustomer := streams.GroupBy(newOrders(t, registry), "by-customer", func(_ string, o Order) int64 { return o.Customer }, javaLong)
+	byCustomer := streams.GroupBy(newOrders(t, registry), "by-customer",
+		func(_ string, o Order) int64 { return o.Customer }, sdk.Long())
 	visits := streams.AggregateSessions(streams.Sessions(byCustomer, visitGap, 0), "visits",
 		func(_ int64, o Order, v visit) visit { return visit{o.ID, v.Total + float64(o.Quantity)*o.Price} },
 		func(_ int64, earlier, later visit) visit { return visit{later.Order, earlier.Total + later.Total} }, sdk.JSON[visit]())
@@ -78,10 +79,10 @@ type demand struct {
 // checkInventory reserves the stock for each order that it suffices for. Version 2 also reports how
 // much is reserved.
 func checkInventory(t *streams.Topology, registry *schema.Registry, version int) {
-	stock := streams.FromTable(t, "warehouse", "stock", sdk.String(), javaInteger)
+	stock := streams.FromTable(t, "warehouse", "stock", sdk.String(), sdk.Integer())
 	byProduct := streams.KeyBy(newOrders(t, registry), func(_ string, o Order) string { return o.Product }, sdk.String()).Repartition("by-product")
 	demands := streams.JoinTable(byProduct, stock, func(_ string, o Order, n int32) demand { return demand{o, n} }, sdk.JSON[demand]())
-	reserved := streams.NewStore(t, "reserved", sdk.String(), javaInteger)
+	reserved := streams.NewStore(t, "reserved", sdk.String(), sdk.Integer())
 	validations := streams.Process(demands, streams.Processor[string, demand, string, Validation]{
 		Stores: []streams.AnyStore{reserved},
 		OnRecord: func(step *streams.Step[string, Validation], r streams.Record[string, demand]) error {
@@ -105,7 +106,7 @@ func checkInventory(t *streams.Topology, registry *schema.Registry, version int)
 			step.Emit(r.Key, r.Value-n)
 			return nil
 		},
-	}, javaInteger).To("free-stock")
+	}, sdk.Integer()).To("free-stock")
 }
 
 // collectVerdicts validates an order when all checks have passed, and fails it for each that has

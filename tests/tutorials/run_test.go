@@ -89,12 +89,12 @@ func (r *run) command(program string, args ...string) *exec.Cmd {
 	return c
 }
 
-// createTopics creates the inputs with a number of partitions, and the outputs with one.
-func (r *run) createTopics(partitions int32) {
+// createTopics creates the inputs with four partitions, and the outputs with one.
+func (r *run) createTopics() {
 	counts := map[string]int32{}
 	for _, topics := range r.reads {
 		for _, name := range topics {
-			counts[name] = partitions
+			counts[name] = 4
 		}
 	}
 	for _, out := range slices.Concat(r.outputs, r.afterReset) {
@@ -129,8 +129,8 @@ func (r *run) feedOneByOne(end int) {
 	}
 }
 
-func (r *run) start(program string, version int) {
-	process := r.command(program, "-b", r.addr, "-registry", r.registry, "-dir", filepath.Join(r.dir, r.name),
+func (r *run) start(version int) {
+	process := r.command(os.Args[0], "-b", r.addr, "-registry", r.registry, "-dir", filepath.Join(r.dir, r.name),
 		"-version", fmt.Sprint(version), r.name)
 	ended := make(chan struct{})
 	r.require(process.Start())

@@ -70,8 +70,6 @@ type tutorial struct {
 	// batch computes the results of the first records of the input. The step of the second version
 	// gets those from the index upgrade on.
 	batch func(in []record, upgrade int) results
-	// needsOrder is true if 0.3.0 has the right results only on one partition.
-	needsOrder bool
 }
 
 // input returns the records of about twelve hours, in the order of their times.
@@ -97,7 +95,7 @@ type site struct {
 	seed uint64
 }
 
-func startSite(t *testing.T, program, dir string, seed uint64) (*broker.Broker, site) {
+func startSite(t *testing.T, dir string, seed uint64) site {
 	registry, err := freeport.Find(1)
 	if err != nil {
 		t.Fatal(err)
@@ -105,13 +103,8 @@ func startSite(t *testing.T, program, dir string, seed uint64) (*broker.Broker, 
 	b := broker.New(t, filepath.Join(dir, "data"), "--registry", registry[0], "--set=log.retention.ms=-1",
 		"--set=offsets.retention.minutes=52560000", "--set=log.cleaner.delete.retention.ms=3153600000000",
 		"--set=group.initial.rebalance.delay.ms=0")
-	b.Program = program
-	if program != "" {
-		b.Args = append(b.Args, "--set=journal.file.bytes=65536", "--set=journal.files=2",
-			"--set=offsets.topic.num.partitions=2", "--set=transaction.state.log.num.partitions=2")
-	}
 	b.Start()
-	return b, site{addr: b.Addr, registry: "http://" + registry[0], dir: dir, seed: seed}
+	return site{addr: b.Addr, registry: "http://" + registry[0], dir: dir, seed: seed}
 }
 
 // eachTutorial runs a test for all tutorials side by side.
@@ -130,20 +123,20 @@ func (s site) eachTutorial(t *testing.T, test func(*run)) {
 
 func TestBacklogKillAndUpgrade(t *testing.T) {
 	t.Parallel()
-	_, s := startSite(t, "", t.TempDir(), *seed)
+	s := startSite(t, t.TempDir(), *seed)
 	s.eachTutorial(t, func(r *run) {
-		r.createTopics(4)
+		r.createTopics()
 		r.followOutputs()
 		r.feed(backlogEnd)
-		r.start(os.Args[0], 1)
+		r.start(1)
 		r.awaitFirstCommit()
 		r.kill()
-		r.start(os.Args[0], 1)
+		r.start(1)
 		r.compare("after a backlog with a kill")
 
 		r.feedOneByOne((backlogEnd + upgradeAt) / 2)
 		r.kill()
-		r.start(os.Args[0], 1)
+		r.start(1)
 		r.feedOneByOne(upgradeAt)
 		r.compare("after live records with a kill")
 		r.upgrade()
@@ -158,12 +151,12 @@ const fixture, fixtureSeed = "../releases/testdata/35025f38/tutorials", 1
 func TestContinuesTheStateOf030(t *testing.T) {
 	long.Skip(t)
 	t.Parallel()
-	_, s := startSite(t, "", archive.Unpack(t, fixture), fixtureSeed)
+	s := startSite(t, archive.Unpack(t, fixture), fixtureSeed)
 	s.eachTutorial(t, func(r *run) {
 		r.fed = openingEnd
 		r.followOutputs()
 		r.feed(upgradeAt)
-		r.start(os.Args[0], 1)
+		r.start(1)
 		r.compare("on the state of 0.3.0")
 		r.upgrade()
 	})
@@ -173,7 +166,7 @@ func TestContinuesTheStateOf030(t *testing.T) {
 func (r *run) upgrade() {
 	r.stop()
 	r.feed(inputEnd)
-	r.start(os.Args[0], 2)
+	r.start(2)
 	r.compare("after the upgrade")
 	r.stop()
 	for _, out := range r.outputs {
@@ -189,7 +182,7 @@ func (r *run) upgradeWithReset() {
 		return
 	}
 	name := services[r.name][0].name
-	r.start(os.Args[0], 3)
+	r.start(3)
 	select {
 	case <-r.ended:
 	case <-time.After(*patience):
@@ -206,7 +199,7 @@ func (r *run) upgradeWithReset() {
 	clear(r.received)
 	r.outputs = slices.Concat(r.outputs, r.afterReset)
 	r.upgradedAt = 0
-	r.start(os.Args[0], 3)
+	r.start(3)
 	r.compare("after the reset")
 	r.stop()
 }

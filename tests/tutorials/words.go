@@ -18,7 +18,7 @@ func countWords(t *streams.Topology, _ *schema.Registry, version int) {
 		return strings.FieldsFunc(strings.ToLower(line), func(r rune) bool { return !unicode.IsLetter(r) })
 	}, sdk.String())
 	counts := streams.Count(streams.GroupBy(words, "by-word", func(_, word string) string { return word }, sdk.String()), "counts")
-	updates := counts.Stream().Encoded(sdk.String(), javaLong)
+	updates := counts.Stream().Encoded(sdk.String(), sdk.Long())
 	updates.To("word-counts")
 	if version >= 2 {
 		updates.Filter(func(_ string, n int64) bool { return n%10 == 0 }).To("word-milestones")
@@ -26,8 +26,9 @@ func countWords(t *streams.Topology, _ *schema.Registry, version int) {
 	if version < 3 {
 		return
 	}
-	byLetter := streams.GroupRows(counts, "by-letter", func(word string, n int64) (string, int64) { return word[:1], n }, sdk.String(), javaLong)
-	streams.AggregateRows(byLetter, "letters", add[string], subtract[string], javaLong).Stream().To("letter-counts")
+	byLetter := streams.GroupRows(counts, "by-letter",
+		func(word string, n int64) (string, int64) { return word[:1], n }, sdk.String(), sdk.Long())
+	streams.AggregateRows(byLetter, "letters", add[string], subtract[string], sdk.Long()).Stream().To("letter-counts")
 }
 
 func add[K any](_ K, n, sum int64) int64 { return sum + n }
