@@ -151,7 +151,8 @@ func operationJobs() []*job {
 			job{name: "sequences", run: "Sequences", flags: "-seeds " + amount("1", "50"), needs: "last-release"},
 			job{name: "rest"}),
 		[]*job{
-			{name: "upgrade/commands", packages: "tests/upgrade", watches: broker + "cmd/troupe", needs: "last-release"},
+			{name: "upgrade/commands", packages: "tests/upgrade", watches: broker + "cmd/troupe",
+				needs: "last-release"},
 			{name: "compare/rest", packages: "tests/compare", watches: "cmd/troupe docs/reference"},
 		},
 		group(job{name: "mirror", packages: "tests/mirror", watches: "apps/mirror"},

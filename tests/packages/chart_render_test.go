@@ -123,7 +123,7 @@ func TestChartRendersWorkersClosedToScrapers(t *testing.T) {
 }
 
 // TestChartRendersWithOldDefaults does what "helm upgrade --reuse-values" does. Each such upgrade
-// passes the defaults on, so those of the first chart, from release 0.4.0, can still be in use.
+// passes the defaults on, so the defaults of 0.4.0, which has the first chart, can still be in use.
 func TestChartRendersWithOldDefaults(t *testing.T) {
 	t.Parallel()
 	for _, commit := range []string{"073f6910", lastRelease} {

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// TestDefaultsDoNotDependOnAge compares the effective settings of each release's three nodes with
-// those of a new cluster. Both have the same configuration, which leaves out logins.
+// TestDefaultsDoNotDependOnAge compares the effective settings of each release's cluster and of a
+// new one. Both have the same configuration, which leaves out logins.
 func TestDefaultsDoNotDependOnAge(t *testing.T) {
 	start := func(t *testing.T, dir string) cluster {
 		c := newCluster(t, thisProgram, dir, localHost, 3, 1)

@@ -43,7 +43,8 @@ func (n *node) fillStreams(t *testing.T) {
 			must(t, m.DoubleAck(ctx))
 		}
 	}
-	bucket, err := js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "users", History: 2, Replicas: n.streamReplicas})
+	bucket, err := js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "users", History: 2,
+		Replicas: n.streamReplicas})
 	must(t, err)
 	for i, key := range []string{"anna", "ben", "anna", "anna", "cleo"} {
 		_, err := bucket.PutString(ctx, key, fmt.Sprint("value-", i))

@@ -39,8 +39,8 @@ func TestMain(m *testing.M) {
 
 // The input of a tutorial has four parts, which end at these records.
 const (
-	// The opening is the input of the fixture. It spans less than a window, and does not change a row
-	// that a stream looks up.
+	// The opening is the input of the fixture. It spans less than a window, and does not change a
+	// row that a stream looks up.
 	openingEnd = 200
 	backlogEnd = 2400
 	// The records up to the upgrade arrive one by one.
@@ -91,7 +91,7 @@ type site struct {
 	addr, registry string
 	// dir has the broker's directory, and one for the stores of each tutorial.
 	dir string
-	// seed is that of the inputs.
+	// seed determines the inputs.
 	seed uint64
 }
 

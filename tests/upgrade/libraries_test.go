@@ -23,7 +23,7 @@ import (
 )
 
 // library is a program of tests/peers/clients: a producer and a consumer group whose settings are
-// the defaults, apart from their login. Its name is also that of its topic.
+// the defaults, apart from their login. Its topic has the same name.
 type library struct {
 	c    *cluster
 	name string
@@ -35,7 +35,7 @@ type library struct {
 	stopSending func()
 
 	mu sync.Mutex
-	// tally is that of the last round.
+	// tally is the result of the last round.
 	tally tally
 	// err is set if a round has failed, and then no other follows.
 	err error
