@@ -19,6 +19,7 @@ func (r *run) backUpAndRestore() {
 		r.t.Error(err)
 	}
 	restored := startCluster(r.t, old.version)
-	restored.expect("restore", backups, "--allow-expiry") // a pause of the retention would outlast the test
+	// A pause of the retention would outlast the test.
+	restored.expect("restore", backups, "--allow-expiry")
 	r.resumeAfter(lost, restored)
 }

@@ -26,6 +26,12 @@ func TestDefaultsDoNotDependOnAge(t *testing.T) {
 	}
 	fresh := start(t, t.TempDir())
 	fresh[0].setClusterSetting(t)
+	await(t, "the cluster's setting", func() string {
+		if !slices.Contains(fresh[0].brokerSettings(t), "broker message.max.bytes=2000000") {
+			return "the first node lacks it"
+		}
+		return ""
+	})
 	want := fresh[0].effectiveSettings(t)
 	fresh.kill()
 	for _, line := range []string{"a new topic has 3 replicas", "topic min.insync.replicas=2"} {
@@ -45,24 +51,26 @@ func TestDefaultsDoNotDependOnAge(t *testing.T) {
 
 var portPattern = regexp.MustCompile(regexp.QuoteMeta(localHost) + `:\d+`)
 
-// effectiveSettings returns all settings of the node and of a topic that it creates, without the
-// node's ports and directory.
+// effectiveSettings returns all settings of the node and of a topic that it creates.
 func (n *node) effectiveSettings(t *testing.T) []string {
-	admin := kadm.NewClient(n.clients(t))
-	created, err := admin.CreateTopic(t.Context(), -1, -1, nil, "new")
+	created, err := kadm.NewClient(n.clients(t)).CreateTopic(t.Context(), -1, -1, nil, "new")
 	must(t, err)
 	lines := []string{fmt.Sprintf("a new topic has %d replicas", created.ReplicationFactor)}
 	for _, c := range created.Configs {
 		lines = append(lines, "topic "+c.Key+"="+c.MaybeValue())
 	}
-	described, err := admin.DescribeBrokerConfigs(t.Context(), 1)
+	return slices.Sorted(slices.Values(append(lines, n.brokerSettings(t)...)))
+}
+
+// brokerSettings returns all settings of node 1, without its ports and its directory.
+func (n *node) brokerSettings(t *testing.T) (lines []string) {
+	described, err := kadm.NewClient(n.clients(t)).DescribeBrokerConfigs(t.Context(), 1)
 	must(t, err)
 	must(t, described[0].Err)
 	for _, c := range described[0].Configs {
 		value := strings.ReplaceAll(portPattern.ReplaceAllString(c.MaybeValue(), "ADDRESS"), n.Data, "DATA")
 		lines = append(lines, "broker "+c.Key+"="+value)
 	}
-	slices.Sort(lines)
 	return lines
 }
 
