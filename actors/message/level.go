@@ -37,7 +37,6 @@ const AwaitsFloor = BrokerNotAvailable
 const (
 	lastRecordOfFloor  = tagShortLived
 	lastMessageOfFloor = wireRefillFetched
-	lastKindOfFloor    = KindShare
 )
 
 func levelOf(isNew bool) Level {
@@ -46,9 +45,6 @@ func levelOf(isNew bool) Level {
 	}
 	return FloorLevel
 }
-
-// Level returns the level that a node needs to read addresses of this kind.
-func (k Kind) Level() Level { return levelOf(k > lastKindOfFloor) }
 
 // MessageLevel returns the level that a node needs to read a message.
 func MessageLevel(m WireMessage) Level { return levelOf(m.tag() > lastMessageOfFloor) }

@@ -22,7 +22,7 @@ type Counts struct {
 
 type counts struct {
 	framesIn, framesOut, bytesIn, bytesOut, resets atomic.Uint64
-	refused, unreachable, unreadable               logLimit
+	refused, unreachable                           logLimit
 
 	// mu guards bulkTo, which has the bytes of bulk connections since TakeBulkBytes.
 	mu     sync.Mutex

@@ -205,7 +205,7 @@ func (m *Mesh) Close() error {
 // Send implements stage.Transport: it queues an envelope. An envelope that cannot be sent is
 // dropped, and PeerDown follows.
 func (m *Mesh) Send(env stage.Envelope) {
-	if env.To.Node < 0 || env.To.Node == m.opts.Node || m.refuseUnreadable(&env) {
+	if env.To.Node < 0 || env.To.Node == m.opts.Node {
 		return
 	}
 	p := m.peer(env.To.Node)
