@@ -81,6 +81,8 @@ func (w *watchedMesh) run() {
 			w.saveAddresses(img, now)
 			w.logMissingMajority(img, now)
 			if img != nil {
+				// The voters may return between two probes of readiness.
+				w.node.voidLease.check(img, w.node.missingMajority)
 				w.logPredecessors(img)
 				w.logLevel(img)
 			}

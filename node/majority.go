@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
@@ -30,6 +31,30 @@ func (n *Node) missingMajority() string {
 	case <-n.closed:
 	}
 	return ""
+}
+
+// voidLease is the lease that a node had when a majority was last missing.
+//
+// Only a controller's answer makes the node ready again: it renews the lease. Otherwise voters that
+// return with empty disks would make the survivor ready for the rest of its lease, and the
+// Kubernetes operator would refuse the recovery as needless.
+type voidLease struct{ end atomic.Pointer[time.Time] }
+
+// check voids the image's lease if a majority is missing, and then names the missing voters.
+func (v *voidLease) check(img *image.Image, missingMajority func() string) (missing string) {
+	if img.Leader == message.NoNode {
+		missing = missingMajority()
+	}
+	if missing != "" {
+		v.end.Store(new(img.LeaseEnd))
+	}
+	return missing
+}
+
+// covers reports whether the image still has that lease.
+func (v *voidLease) covers(img *image.Image) bool {
+	end := v.end.Load()
+	return end != nil && !end.IsZero() && end.Equal(img.LeaseEnd)
 }
 
 func describeMissing(voters []message.QuorumMember, reached []message.NodeID) string {

@@ -76,20 +76,11 @@ func (n *Node) countHealing(img *image.Image) (count int) {
 const noController = "no controller is reached: writes are refused until a majority of the metadata quorum is there"
 
 // describeMissingController returns the reason for /readyz; empty while a controller is there.
-//
-// After a majority was missing, only a controller's answer makes the node ready again: it renews
-// the lease. Otherwise voters that return with empty disks would make the survivor ready for the
-// rest of its lease, and the Kubernetes operator would refuse the recovery as needless.
 func (n *Node) describeMissingController(img *image.Image) string {
-	if img.Leader == message.NoNode {
-		if missing := n.missingMajority(); missing != "" {
-			n.voidLease.Store(new(img.LeaseEnd))
-			return noController + ": " + missing
-		}
+	if missing := n.voidLease.check(img, n.missingMajority); missing != "" {
+		return noController + ": " + missing
 	}
-	void := n.voidLease.Load()
-	isVoid := void != nil && !void.IsZero() && void.Equal(img.LeaseEnd)
-	if isVoid || img.Outdated(n.stage.Now()) {
+	if n.voidLease.covers(img) || img.Outdated(n.stage.Now()) {
 		return noController
 	}
 	return ""

@@ -98,9 +98,8 @@ type Node struct {
 	// gatherers are the sources of /metrics.
 	gatherers http.Gatherers
 	// caughtUp is set once every replica of this node has been in sync since the start.
-	caughtUp atomic.Bool
-	// voidLease is the end of the lease that the node had when a majority was last missing.
-	voidLease atomic.Pointer[time.Time]
+	caughtUp  atomic.Bool
+	voidLease voidLease
 	// floorReason is set by waitForFloor.
 	floorReason atomic.Pointer[string]
 	listeners   []*kafka.Listener

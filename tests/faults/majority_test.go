@@ -58,16 +58,26 @@ func threeNodes(t *testing.T) *broker.Cluster {
 	return broker.NewCluster(t, []broker.Place{{Data: t.TempDir()}, {Data: t.TempDir()}, {Data: t.TempDir()}})
 }
 
+// awaitStoredPeers waits until a node has stored the addresses of all three.
+func awaitStoredPeers(t *testing.T, b *broker.Broker) {
+	t.Helper()
+	awaitText(t, `"1":.*"2":.*"3":`, func() string {
+		stored, _ := os.ReadFile(b.Data + "/peers")
+		return string(stored)
+	})
+}
+
+// joinThrough has a node's next start know only one other node.
+func joinThrough(b, other *broker.Broker, more ...string) {
+	b.Args = append(more, "--cluster", b.Mesh, "--join", other.Mesh, "--set", "cluster.secret="+broker.Secret)
+}
+
 func TestAMissingMajorityIsReportedAndReturnsWithoutTheFirstNode(t *testing.T) {
 	long.Skip(t)
 	c := threeNodes(t)
 	one, two, three := c.Node(1), c.Node(2), c.Node(3)
-	for _, b := range []*broker.Broker{two, three} {
-		awaitText(t, `"1":.*"2":.*"3":`, func() string {
-			stored, _ := os.ReadFile(b.Data + "/peers")
-			return string(stored)
-		})
-	}
+	awaitStoredPeers(t, two)
+	awaitStoredPeers(t, three)
 	one.Kill()
 	three.Signal(syscall.SIGSTOP)
 	const missing = "2 of 3 voters are missing: node 1, node 3"
@@ -81,10 +91,8 @@ func TestAMissingMajorityIsReportedAndReturnsWithoutTheFirstNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for id, b := range map[string]*broker.Broker{"2": two, "3": three} {
-		b.Args = []string{"--node-id", id, "--cluster", b.Mesh, "--join", one.Mesh, "--set", "cluster.secret=" + broker.Secret}
-	}
-	two.Args = append(two.Args, "--http", web[0])
+	joinThrough(two, one, "--node-id", "2", "--http", web[0])
+	joinThrough(three, one, "--node-id", "3")
 	logged := len(two.Log())
 	two.Begin()
 	awaitText(t, "starting: waiting for a majority.*"+missing, readinessAt(web[0]))
@@ -120,7 +128,7 @@ func TestANodeWithANewNumberNamesItsPredecessor(t *testing.T) {
 	b := c.Node(3)
 	b.Kill()
 	b.Data = t.TempDir()
-	b.Args = []string{"--cluster", b.Mesh, "--join", c.Node(1).Mesh, "--set", "cluster.secret=" + broker.Secret}
+	joinThrough(b, c.Node(1))
 	b.Start()
 	awaitText(t, "troupe node drain 3 .* --node-id 3", b.Log)
 }
@@ -130,10 +138,7 @@ func TestOnlyVotersWithTheirDataMakeTheSurvivorReady(t *testing.T) {
 	long.Skip(t)
 	c := threeNodes(t)
 	survivor := c.Node(2)
-	awaitText(t, `"1":.*"2":.*"3":`, func() string {
-		stored, _ := os.ReadFile(survivor.Data + "/peers")
-		return string(stored)
-	})
+	awaitStoredPeers(t, survivor)
 	const missing = "voters are missing"
 	readiness := readinessAt(survivor.HTTP)
 	others := map[string]*broker.Broker{"1": c.Node(1), "3": c.Node(3)}
@@ -141,13 +146,12 @@ func TestOnlyVotersWithTheirDataMakeTheSurvivorReady(t *testing.T) {
 		for _, b := range others {
 			b.Kill()
 		}
-		awaitText(t, missing, readiness)
+		awaitText(t, missing, outputOf(t, survivor, "cluster", "status")) // no probe sees the outage
 		for id, b := range others {
 			if isEmpty {
 				b.Data = t.TempDir()
 			}
-			b.Args = []string{"--node-id", id, "--cluster", b.Mesh, "--join", survivor.Mesh,
-				"--set", "cluster.secret=" + broker.Secret}
+			joinThrough(b, survivor, "--node-id", id)
 			b.Begin()
 		}
 	}
