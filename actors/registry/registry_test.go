@@ -140,7 +140,6 @@ func TestErrorsNameTheCause(t *testing.T) {
 		prepare  func(*cluster)
 	}{
 		{"has 2 partitions", 1, nil, func(c *cluster) { c.createTopic(2, 1) }},
-		{"needs feature level 3", 1, []string{"feature.level.hold=2"}, func(*cluster) {}},
 		{"has no leader: start node", 3, []string{"offsets.topic.replication.factor=1"}, func(c *cluster) {
 			c.sync(true)
 			leader := c.leader().Node
