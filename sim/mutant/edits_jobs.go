@@ -31,8 +31,8 @@ if planted.Is("share-reset-forward-only") {
 	m.Offset = max(m.Offset, g.state.Start())
 }
 s.store.after = append(s.store.after, g.state.PageDeletions()...)`},
-	{"actors/share/delivery/blame.go", `if suspicion >= suspicionMax ||`,
-		`if (by == stopSuspicion && planted.Is("share-stop-blamed")) || suspicion >= suspicionMax ||`},
+	{"actors/share/delivery/blame.go", `if suspicion >= suspicionMax {`,
+		`if (by == stopSuspicion && planted.Is("share-stop-blamed")) || suspicion >= suspicionMax {`},
 	{"actors/share/delivery/acknowledge.go", `case b.Returned:`, `
 case b.Returned && planted.Is("share-return-blamed"):
 	q.fail(now, s.offset(), false)
