@@ -67,8 +67,8 @@ func (k *Controller) becomeLeader(c stage.Context) {
 	}
 	if k.image.Cluster == "" {
 		k.propose(c, k.bootstrapCluster(c), request{})
-	} else if k.image.RecordedLevel() < k.floor.Floor {
-		k.raiseLevel(c)
+	} else {
+		k.raiseLevel(c) // the migrations precede every decision
 	}
 	k.retryWaitingForLeader(c)
 	k.scheduleAging(c)

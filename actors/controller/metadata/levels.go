@@ -8,7 +8,7 @@ import (
 )
 
 // RaiseLevel raises the feature level to the floor, and then as far as all nodes have it and none
-// holds it. It has no answer.
+// holds it. At the floor it gives all nodes the safe defaults. It has no answer.
 type RaiseLevel struct{}
 
 // raiseLevel does not wait for absent nodes below the floor, since no node serves there. Only a
@@ -23,6 +23,8 @@ func (t *task) raiseLevel() {
 	level = max(level, t.floor())
 	if level > t.image().RecordedLevel() {
 		t.apply(riseRecords(t.image(), level)...)
+	} else if lacksSafeDefaults(t.image()) {
+		t.apply(defaultsRecord(message.FloorLevel))
 	}
 }
 

@@ -23,11 +23,23 @@ func featureRecords(img *image.Image, to message.Level) (records []message.Metad
 			records = append(records, &message.FeatureRecord{Name: name, Level: 1})
 		}
 	}
-	replicated := &message.FeatureRecord{Name: message.ReplicatedFeature, Gone: true}
-	if to < message.Level8 {
-		replicated = &message.FeatureRecord{Name: message.ReplicatedFeature, Level: message.ReplicatedFeatureLevel}
+	return append(records, defaultsRecord(to))
+}
+
+// defaultsRecord returns the record with which every node that may run at a level has the safe
+// defaults.
+func defaultsRecord(at message.Level) message.MetadataRecord {
+	if at >= message.Level8 {
+		return &message.FeatureRecord{Name: message.ReplicatedFeature, Gone: true}
 	}
-	return append(records, replicated)
+	return &message.FeatureRecord{Name: message.ReplicatedFeature, Level: message.ReplicatedFeatureLevel}
+}
+
+// lacksSafeDefaults reports whether a node of the previous release would have other defaults than
+// this one. As the next leader, it would purge the deleted topics that this one has promised to keep.
+func lacksSafeDefaults(img *image.Image) bool {
+	return img.RecordedLevel() == message.FloorLevel &&
+		img.Feature(message.ReplicatedFeature) < message.ReplicatedFeatureLevel
 }
 
 // editionRecords replaces the editions of queues by ordinary settings.

@@ -93,11 +93,22 @@ func TestTheMigrationWaitsForNoNode(t *testing.T) {
 	}
 }
 
-func TestNodesAgreeOnReplicationWhileThePreviousReleaseMayRun(t *testing.T) {
-	c := storedAt(t, message.FloorLevel)
-	c.start(1, 0)
-	if c.image.ReplicatesByDefault() {
-		t.Error("one node has other defaults than the rest")
+func TestTheFirstLeaderGivesThePreviousReleaseTheSafeDefaults(t *testing.T) {
+	for founded := range int16(message.ReplicatedFeatureLevel) {
+		c := storedAt(t, message.FloorLevel)
+		c.mixedCluster.apply(&message.FeatureRecord{Name: message.ReplicatedFeature, Level: founded, Gone: founded == 0})
+		if c.image.ReplicatesByDefault() != (founded > 0) {
+			t.Errorf("with defaults %d, a follower of this release disagrees with the other nodes", founded)
+		}
+		c.ask(&RaiseLevel{})
+		c.wantLevel(message.FloorLevel)
+		if got := c.image.Feature(message.ReplicatedFeature); got != message.ReplicatedFeatureLevel {
+			t.Errorf("the defaults are %d after %d", got, founded)
+		}
+		settled := c.image
+		if c.ask(&RaiseLevel{}); c.image != settled {
+			t.Error("the defaults are recorded twice")
+		}
 	}
 }
 
