@@ -126,6 +126,16 @@ func TestAnEmptyNodeJoinsOnlyAClusterAtTheFloor(t *testing.T) {
 	}
 }
 
+func TestAnEmptyNodeLearnsTheReasonFromAWaitingContact(t *testing.T) {
+	w := foundedBy(t, tooOld)
+	w.replace(newest, 3)
+	w.wantRefusal(3, message.AwaitsFloor, "no majority")
+	w.opts.Contacts = []message.NodeID{3}
+	w.nodes[4] = newNode(4)
+	w.start(4)
+	w.wantRefusal(4, message.AwaitsFloor, "the cluster is below feature level 7")
+}
+
 // A restarted node knows its leader a moment before it has applied the entry with the floor.
 func TestARollFromThePreviousReleaseNeedsNoStop(t *testing.T) {
 	w := foundedBy(t, previous)

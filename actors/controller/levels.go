@@ -73,16 +73,20 @@ func (k *Controller) registrationTarget(c stage.Context, to message.NodeID) mess
 	return message.NoNode
 }
 
-// floorRefusal returns the answer to this node's registration if it has had no leader for a while
+// floorRefusal returns the answer to a registration if this node has had no leader for a while
 // because of the floor; nil otherwise.
-func (k *Controller) floorRefusal(c stage.Context, r request) any {
-	if !isOwnRegistration(c, r) || !k.maybeRemoved() {
+func (k *Controller) floorRefusal(c stage.Context, m *message.RegisterBroker) any {
+	if !k.maybeRemoved() {
 		return nil
 	}
-	if p := k.floor.Waiting(k.image); p.Code != message.OK {
-		return &message.BrokerRegistered{Problem: p}
+	p := k.floor.Waiting(k.image)
+	if m.Node != c.Self().Node {
+		p = k.floor.Joining(k.image, m.Node)
 	}
-	return nil
+	if p.Code == message.OK {
+		return nil
+	}
+	return &message.BrokerRegistered{Problem: p}
 }
 
 // storedLevels returns what the files show about levels. An entry that cannot be read fails later,

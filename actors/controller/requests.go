@@ -34,9 +34,9 @@ func (k *Controller) handleRequest(c stage.Context, r request) {
 		return
 	}
 	to, refusal := k.forwardTarget(c, r), k.refusalWithoutLeader(r.msg)
-	if _, registers := r.msg.(*message.RegisterBroker); registers && k.raft != nil {
+	if m, registers := r.msg.(*message.RegisterBroker); registers && k.raft != nil {
 		to = k.registrationTarget(c, to)
-		refusal = cmp.Or(k.floorRefusal(c, r), refusal)
+		refusal = cmp.Or(k.floorRefusal(c, m), refusal)
 		if to == message.NoNode && k.isMisdirected(c, r) {
 			refusal = &message.BrokerRegistered{Problem: message.Problem{Code: message.NotController}}
 		}

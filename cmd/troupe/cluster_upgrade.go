@@ -93,7 +93,8 @@ func (p *clusterState) upgradeNote() string {
 	if older := p.nodesBelow(newest); len(older) > 0 {
 		note += "; an older release is on " + nodeNames(older)
 	}
-	if holding := p.nodesWhere(func(m *admin.Node) bool { return m.Hold != 0 && m.Hold < newest }); len(holding) > 0 {
+	holds := func(m *admin.Node) bool { return m.Level >= newest && m.Hold != 0 && m.Hold < newest }
+	if holding := p.nodesWhere(holds); len(holding) > 0 {
 		note += "; held by " + nodeNames(holding) + " until 'troupe cluster upgrade'"
 	}
 	return note

@@ -145,28 +145,44 @@ func (g *Guard) IsHeld() bool {
 func (g *Guard) HoldRefusal() message.Problem {
 	return message.Problem{Code: message.PolicyViolation, Message: fmt.Sprintf(
 		"%[1]s=%[2]d keeps this node's data below feature level %[3]d, the lowest at which this release runs. "+
-			"Nothing is changed. To keep the old release, start it again. To upgrade, remove %[1]s or set it to %[3]d; "+
+			"Nothing is changed. To keep the old release, start it again. "+
+			"To upgrade, stop all nodes, remove %[1]s, and start them with this release; "+
 			"after that, no release before %[4]s can open the data", setting.LevelHold, g.Hold, g.Floor, release)}
 }
 
-// Waiting returns why a node without a leader cannot register; it has no code unless the floor is
-// the cause.
+// The reasons for which a node waits, with the floor, its release and the setting that holds a level.
+const (
+	roll    = "upgrade the nodes one by one to %[2]s, and run its 'troupe cluster upgrade' if they have a %[3]s"
+	oldData = "this node's data is below feature level %[1]d, and no majority of the nodes runs this release. " +
+		"Either stop all nodes and start them with this release, which migrates the data for good. " +
+		"Or, without downtime, start the old release here again, " + roll
+	oldCluster = "the cluster is below feature level %[1]d, so this release cannot join it. " +
+		"Either stop all its nodes and start them with this release, which migrates their data for good. " +
+		"Or, without downtime, " + roll
+)
+
+// Waiting returns why this node cannot register while it has no leader; it has no code unless the
+// floor is the cause.
 func (g *Guard) Waiting(img *image.Image) message.Problem {
-	const roll = "upgrade the nodes one by one to %[2]s, and run its 'troupe cluster upgrade' if they have a %[3]s"
-	var text string
 	switch {
 	case g.isConfirmed || g.level(img) >= g.Floor:
-		return message.Problem{}
 	case g.Stored.HasCluster:
-		text = "this node's data is below feature level %[1]d, and no majority of the nodes runs this release. " +
-			"Either stop all nodes and start them with this release, which migrates the data for good. " +
-			"Or, without downtime, start the old release here again, " + roll
+		return g.awaits(oldData)
 	case g.isDenied:
-		text = "the cluster is below feature level %[1]d, so this release cannot join it. " +
-			"Either stop all its nodes and start them with this release, which migrates their data for good. " +
-			"Or, without downtime, " + roll
-	default:
+		return g.awaits(oldCluster)
+	}
+	return message.Problem{}
+}
+
+// Joining returns why another node cannot join through this one, which may be its only contact. A
+// node that has registered before finds the reason by itself.
+func (g *Guard) Joining(img *image.Image, n message.NodeID) message.Problem {
+	if _, isKnown := g.Stored.Releases[n]; isKnown || g.Waiting(img).Code == message.OK {
 		return message.Problem{}
 	}
-	return message.Problem{Code: message.AwaitsFloor, Message: fmt.Sprintf(text, g.Floor, release, setting.LevelHold)}
+	return g.awaits(oldCluster)
+}
+
+func (g *Guard) awaits(reason string) message.Problem {
+	return message.Problem{Code: message.AwaitsFloor, Message: fmt.Sprintf(reason, g.Floor, release, setting.LevelHold)}
 }
