@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/tests/broker"
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestRedrive(t *testing.T) {
@@ -158,8 +159,14 @@ func redriveOfARecreatedTarget(q *queue) {
 	restored := *old
 	q.produce(old)
 	q.redrivePrints("1 returned")
-	place, err := q.admin.FetchOffsets(kadm.RequireStable(q.limited()), q.group+protocol.RedriveSuffix)
-	q.must(err)
+	var place kadm.OffsetResponses
+	// As in Kafka, a list of all offsets lacks a first commit until its marker is applied.
+	wait.Until(q, patience, "the place is listed", func() bool {
+		var err error
+		place, err = q.admin.FetchOffsets(kadm.RequireStable(q.limited()), q.group+protocol.RedriveSuffix)
+		q.must(err)
+		return len(place) > 0
+	})
 	recreateWith := func(letter *kgo.Record) {
 		q.removeTopic(q.deadLetterTopic())
 		q.createTopic(q.deadLetterTopic(), 1, takesLetters)
