@@ -26,7 +26,13 @@ func ReadQueue(w World, h *check.History, logStart func(*check.Partition) int64,
 		l.leader(p).call(fetchRequest(p.Topic.Name, p.Index, offset), auditTimeout, func(r kmsg.Response, err error) {
 			if err != nil || r.(*kmsg.FetchResponse).Topics[0].Partitions[0].ErrorCode != 0 {
 				l.refreshLeaders()
-				l.later(30*time.Millisecond, func() { read(todo, max(offset, logStart(p))) })
+				l.later(30*time.Millisecond, func() {
+					// The result has no hole: a transaction before one would seem to lack its marker.
+					if start := logStart(p); start > offset {
+						offset, logs[p] = start, nil
+					}
+					read(todo, offset)
+				})
 				return
 			}
 			answer := &r.(*kmsg.FetchResponse).Topics[0].Partitions[0]
