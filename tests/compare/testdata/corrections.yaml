@@ -6,3 +6,27 @@
   patterns:
     - 'chart -f certificates\.yaml .*/troupe-operator .* args: lost "--(cert|key)=/etc/troupe/client/tls\.(crt|key)"$'
     - 'chart -f certificates\.yaml .*/troupe-operator .* (volumeMounts|volumes): lost client$'
+
+- script: names
+  reason: The reference had the unsafe defaults of upgraded clusters, and an edition hid a queue's rules.
+  patterns:
+    - 'Brokers (changed\.password\.disconnect|deleted\.user\.disconnect|mirror\.login\.encryption)\.enable > default: "false" became "true"$'
+    - 'Brokers deleted\.topic\.auto\.create\.enable > default: "true" became "false"$'
+    - 'Brokers deleted\.topic\.retention\.ms > default: "0" became "86400000"$'
+    - 'Brokers sasl\.oauthbearer\.allow\.unsigned\.tokens > default: "null" became "false"$'
+    - 'output: lost Groups share\.edition$'
+
+- script: jobs
+  reason: An edition hid a queue's rules, which are ordinary settings now.
+  patterns:
+    - 'troupe queue describe .* > settings: lost share\.edition$'
+
+- script: queues
+  reason: An edition hid a queue's rules, which are ordinary settings now.
+  patterns:
+    - 'troupe queue describe .* > settings: lost share\.edition$'
+
+- script: in-place
+  reason: An edition hid a queue's rules, which are ordinary settings now.
+  patterns:
+    - '^queue describe mail .*\.settings\.share\.edition: \[text\] became \[\]$'
