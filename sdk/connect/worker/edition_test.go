@@ -27,16 +27,21 @@ func startWithGaps(t *testing.T) (c *connecttest.Cluster, await func(name, want 
 		return counterSource.OpenSource(ctx, task)
 	}
 	c = connecttest.StartWith(t, worker.Options{Connectors: []*connect.Connector{&source}})
+	wanted := map[string]string{}
 	return c, func(name, want string) {
 		t.Helper()
-		select {
-		case got := <-opened:
-			note := c.Worker.Behavior(name)
-			if got != [2]string{name, want} || strings.Contains(note, gaps+"=true") != (want == "true") {
-				t.Errorf("%s has started as %v: %s", name, got, note)
+		wanted[name] = want
+		// The task of an earlier connector may have restarted meanwhile.
+		for got := [2]string{}; got[0] != name; {
+			select {
+			case got = <-opened:
+			case <-time.After(time.Minute):
+				t.Fatalf("%s has not started", name)
 			}
-		case <-time.After(time.Minute):
-			t.Fatalf("%s has not started", name)
+			value, note := wanted[got[0]], c.Worker.Behavior(got[0])
+			if got[1] != value || strings.Contains(note, gaps+"=true") != (value == "true") {
+				t.Errorf("%s has started with %q, want %q: %s", got[0], got[1], value, note)
+			}
 		}
 	}
 }
