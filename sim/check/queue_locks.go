@@ -108,6 +108,12 @@ func (g *ShareGroup) survivesUntil(d *Delivery) time.Duration {
 			until = min(until, at)
 		}
 	}
+	// A member that has got the job back gives its verdict on the later delivery.
+	for _, later := range g.fateOf(d.Job).deliveries {
+		if g.mayHandBack(d.fetch, later) {
+			until = min(until, g.givenBackAt(later))
+		}
+	}
 	return until
 }
 
