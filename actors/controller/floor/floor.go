@@ -150,7 +150,7 @@ func (g *Guard) HoldRefusal() message.Problem {
 			"after that, no release before %[4]s can open the data", setting.LevelHold, g.Hold, g.Floor, release)}
 }
 
-// The reasons for which a node waits, with the floor, its release and the setting that holds a level.
+// The reasons for which a node waits. They take the floor, its release and the hold's name.
 const (
 	roll    = "upgrade the nodes one by one to %[2]s, and run its 'troupe cluster upgrade' if they have a %[3]s"
 	oldData = "this node's data is below feature level %[1]d, and no majority of the nodes runs this release. " +

@@ -36,7 +36,7 @@ func defaultsRecord(at message.Level) message.MetadataRecord {
 }
 
 // lacksSafeDefaults reports whether a node of the previous release would have other defaults than
-// this one. As the next leader, it would purge the deleted topics that this one has promised to keep.
+// this one. As the next leader, it would purge the deleted topics that this one has kept.
 func lacksSafeDefaults(img *image.Image) bool {
 	return img.RecordedLevel() == message.FloorLevel &&
 		img.Feature(message.ReplicatedFeature) < message.ReplicatedFeatureLevel
