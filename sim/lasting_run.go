@@ -111,9 +111,9 @@ func (r *lastingRun) endOtherFaults() {
 	}
 	// Only a client's timeout ends a request to a machine that has lost power.
 	t.nemesis.inject(Fault{Kind: ProxyDrop})
-	// Every change counts against equally slow disks. So the links return first, and the changes
-	// that their faults have caused commit.
-	if r.Kind == AllSlow {
+	// The checker blames changes of the ISR on the slowness. So the links return first, and the
+	// changes that their faults have caused commit.
+	if r.Kind == AllSlow || (r.slowsNode() && r.linkDown() != "") {
 		r.require(check.NodesCatchUp, healClusterBound, r.linkDown)
 		t.runFor(time.Second)
 	}
