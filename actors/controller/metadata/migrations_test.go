@@ -96,7 +96,8 @@ func TestTheMigrationWaitsForNoNode(t *testing.T) {
 func TestTheFirstLeaderGivesThePreviousReleaseTheSafeDefaults(t *testing.T) {
 	for founded := range int16(message.ReplicatedFeatureLevel) {
 		c := storedAt(t, message.FloorLevel)
-		c.mixedCluster.apply(&message.FeatureRecord{Name: message.ReplicatedFeature, Level: founded, Gone: founded == 0})
+		mark := &message.FeatureRecord{Name: message.ReplicatedFeature, Level: founded, Gone: founded == 0}
+		c.mixedCluster.apply(mark)
 		if c.image.ReplicatesByDefault() != (founded > 0) {
 			t.Errorf("with defaults %d, a follower of this release disagrees with the other nodes", founded)
 		}
