@@ -196,7 +196,7 @@ func (c *Conn) write(a *kafka.Response) {
 	}
 	frame, err := flatten(a)
 	if err != nil { // a file cannot be read
-		c.closeNode(kafka.Closed{Err: err, ByNode: true})
+		c.closeNode(kafka.Closed{Err: err, ByNode: true, ReadFailed: true})
 	}
 	if err != nil || c.chanceOf(c.net.opts.Reset) {
 		c.reset()

@@ -88,6 +88,8 @@ type connection struct {
 	fetchState fetchState
 	// shareSessions are in the order of their beginning. A client usually has at most one.
 	shareSessions []*shareSession
+	// lastDeliveries are the jobs in the last response that had records.
+	lastDeliveries []shareDelivery
 	schemaSyncs   validation.Syncs
 	// topicUses are the topics that the client has written or fetched.
 	topicUses map[topicUse]notedUse
@@ -435,6 +437,9 @@ func (k *connection) sendResponse(c stage.Context, r *Request) {
 	r.frame.done(!r.frameInUse)
 	if a := r.response; a != nil {
 		r.response = nil
+		if len(a.Slices) > 0 {
+			k.lastDeliveries = r.deliveries
+		}
 		k.joined.respond(c, k.clientConn, a, r.Key == produceKey && r != k.queue[len(k.queue)-1])
 	}
 	if r.thenClose {
@@ -445,6 +450,11 @@ func (k *connection) sendResponse(c stage.Context, r *Request) {
 // handleClosed stops the actor after its client connection has ended.
 func (k *connection) handleClosed(c stage.Context, m *Closed) {
 	k.clientLeft = !m.ByNode
+	if m.ReadFailed { // of this response or an earlier one, so the client lacks these jobs
+		for _, d := range k.lastDeliveries {
+			c.Send(d.actor, &d.back)
+		}
+	}
 	if m.Err != nil && !k.closed && k.login != nil && !k.login.Authenticated() {
 		k.logLoginFailure(m.Err.Error())
 	} else if m.Err != nil && !k.closed {

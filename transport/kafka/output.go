@@ -158,6 +158,7 @@ func (o *output) fail(batch []*Response, err error) {
 		a.Finish()
 	}
 	o.writeFailed.Store(isClientGone(err))
+	o.readFailed.Store(!isClientGone(err) && !errors.Is(err, net.ErrClosed))
 	o.closeNow()
 	if !errors.Is(err, net.ErrClosed) && !errors.Is(err, syscall.EPIPE) && !errors.Is(err, syscall.ECONNRESET) {
 		o.listener.opts.Log.Info("responses could not be written", "remote", o.Remote(), "err", err)

@@ -45,6 +45,8 @@ type Request struct {
 
 	// changes are those that the audit log does not have yet.
 	changes []change
+	// deliveries are the jobs in the response to a ShareFetch.
+	deliveries []shareDelivery
 
 	completed   bool
 	frameInUse  bool // an actor may still read the frame's bytes

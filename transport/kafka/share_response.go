@@ -11,6 +11,12 @@ import (
 	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
+// shareDelivery is what a response delivers of one partition, as the message that takes it back.
+type shareDelivery struct {
+	actor message.Address
+	back  message.ReturnRecords
+}
+
 // respond responds with the results, which are final.
 func (f *shareRequest) respond(c stage.Context) {
 	if f.lastServed != nil {
@@ -32,6 +38,12 @@ func (f *shareRequest) writeResponse(c stage.Context) {
 	f.r.Image = f.r.conn.latestImage(c, f.r.Image)
 	w := f.beginResponse(message.Problem{}, int32(s.groupSettings(f.r).LockDuration.Milliseconds()))
 	named := f.writeTopics(w)
+	for _, one := range f.results {
+		if one.records != nil && len(one.records.Ranges) > 0 {
+			back := message.ReturnRecords{Session: s.key, Ranges: one.records.Ranges}
+			f.r.deliveries = append(f.r.deliveries, shareDelivery{s.actor(one.partition), back})
+		}
+	}
 	count, at := w.appendEndpoints(f.r, named)
 	w.insertLength(at, count)
 	w.noTags()

@@ -39,6 +39,8 @@ type socket struct {
 	workTime atomic.Int64
 	// writeFailed is set before the connection is closed because the client takes no responses.
 	writeFailed atomic.Bool
+	// readFailed is set before the connection is closed because a log's file cannot be read.
+	readFailed atomic.Bool
 
 	// ended is closed with the connection.
 	ended chan struct{}
@@ -109,7 +111,7 @@ func (s *socket) run() {
 	if errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.ECONNRESET) {
 		err = nil
 	}
-	s.listener.stage.Send(s.address, &Closed{Err: err, ByNode: byNode})
+	s.listener.stage.Send(s.address, &Closed{Err: err, ByNode: byNode, ReadFailed: s.readFailed.Load()})
 	if spawned {
 		s.awaitActor()
 	}

@@ -19,6 +19,9 @@ type Closed struct {
 	Err error // the cause; nil: the client closed it between two requests
 	// ByNode: the node has ended it, for example because it stops or the client was idle.
 	ByNode bool
+	// ReadFailed: a response's records could not be read, so the client has got neither that
+	// response nor a later one.
+	ReadFailed bool
 }
 
 // ClientConn is a connection actor's way to its client. The broker has a TCP socket, the simulator
