@@ -90,7 +90,7 @@ type connection struct {
 	shareSessions []*shareSession
 	// lastDeliveries are the jobs in the last response that had records.
 	lastDeliveries []shareDelivery
-	schemaSyncs   validation.Syncs
+	schemaSyncs    validation.Syncs
 	// topicUses are the topics that the client has written or fetched.
 	topicUses map[topicUse]notedUse
 	referrer  referrer
