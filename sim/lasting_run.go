@@ -113,7 +113,7 @@ func (r *lastingRun) endOtherFaults() {
 	t.nemesis.inject(Fault{Kind: ProxyDrop})
 	// The checker blames changes of the ISR on the slowness. So the links return first, and the
 	// changes that their faults have caused commit.
-	if r.Kind == AllSlow || (r.slowsNode() && r.linkDown() != "") {
+	if r.Kind == AllSlow || r.slowsNode() {
 		r.require(check.NodesCatchUp, healClusterBound, r.linkDown)
 		t.runFor(time.Second)
 	}
