@@ -138,11 +138,14 @@ func (p *Partition) assignOffset(b record.Batch, now time.Time) int64 {
 // addPendingAck holds an answer until all in-sync replicas, or this node's disk, have the append.
 // The answer to acks=0 waits as well: no client reads it, but it releases the batch's memory.
 func (p *Partition) addPendingAck(acks int16, a pendingAck) {
-	if acks < 0 {
+	switch {
+	case acks < 0:
 		p.acksAll.push(a)
-		return
+	case p.replica.CommitsLeaderAck(acks):
+		p.acksOne.push(a)
+	default:
+		p.acksLocal.push(a)
 	}
-	p.acksLocal.push(a)
 }
 
 // commitAppended asks the disk for what the topic's rule demands: one commit for each append, or

@@ -191,6 +191,7 @@ func (p *Partition) refuseAppended(c stage.Context, code message.Code) {
 	p.deletions.answer(c, code, -1)
 	p.deletions = nil
 	p.answerUpTo(c, &p.acksLocal, math.MaxInt64, code)
+	p.answerUpTo(c, &p.acksOne, math.MaxInt64, code)
 	p.answerUpTo(c, &p.acksAll, math.MaxInt64, code)
 }
 

@@ -30,9 +30,10 @@ func TestAnOldLeaderTruncatesToTheNewOne(t *testing.T) {
 				w.world.RunFor(50 * time.Millisecond)
 				return answer
 			}
-			if a, ok := lonely(plain(3), 1).(*message.Appended); !ok || a.Code != message.OK {
-				t.Fatalf("acks=1 is for the leader alone: %+v", a)
-			}
+			var leaderAck *message.Appended
+			b := plain(3)
+			b.Acks = 1
+			old.stage.Ask(message.PartitionAt(1, here), b, time.Minute, func(a any) { leaderAck, _ = a.(*message.Appended) })
 			if a := lonely(batch(2, 8, 0), -1); a != nil {
 				t.Fatalf("acks=all was answered with %+v by a disconnected leader", a)
 			}
@@ -46,6 +47,10 @@ func TestAnOldLeaderTruncatesToTheNewOne(t *testing.T) {
 			w.reconnect(old)
 			w.world.RunFor(5 * time.Second)
 			w.checkLog()
+			// Only under durability=replicated is acks=1 for the leader alone.
+			if leaderAck == nil || (leaderAck.Code == message.OK) == fsync {
+				t.Errorf("acks=1 was answered with %+v", leaderAck)
+			}
 			_, after := w.read(old)
 			if after.HighWatermark <= before.HighWatermark || !slices.Contains(w.leadership.ISR, 1) {
 				t.Errorf("the old leader had %+v and has %+v; in sync are %v", before, after, w.leadership.ISR)

@@ -165,10 +165,13 @@ func (p *Partition) answerDurable(c stage.Context, out replica.Effects) {
 	switch {
 	case !p.replica.Leads():
 		p.answerUpTo(c, &p.acksAll, out.Durable, message.NotLeaderOrFollower)
+		p.answerUpTo(c, &p.acksOne, out.Durable, message.NotLeaderOrFollower)
 	case !p.replica.HasMinISR():
 		p.answerUpTo(c, &p.acksAll, out.HighWatermark, message.NotEnoughReplicasAfterAppend)
+		p.answerUpTo(c, &p.acksOne, out.Durable, message.OK)
 	default:
 		p.answerUpTo(c, &p.acksAll, out.HighWatermark, message.OK)
+		p.answerUpTo(c, &p.acksOne, out.HighWatermark, message.OK)
 	}
 }
 

@@ -22,7 +22,7 @@ func TestAppendsKeepTheirOrderThroughTheComparison(t *testing.T) {
 		})
 		for i := range stage.RequestID(appends) {
 			m := plain(1)
-			m.Acks = 1
+			m.Acks = 0 // the follower never has it
 			from := stage.Caller{Address: message.ConnectionAt(1, 1), Request: firstRequest + i}
 			h.mailbox = append(h.mailbox, delivery{what: m, from: from})
 		}

@@ -35,6 +35,7 @@ func (p *Partition) closeIfIdle(c stage.Context) {
 func (p *Partition) isIdle() bool {
 	return p.tiers.idle(p.tierLog()) && !p.fetcher.awaitsStreamIndex() && p.holding == nil && p.queues.idle() &&
 		p.watchers.len() == 0 && len(p.txnVerifications) == 0 && len(p.deletions) == 0 && p.acksAll.empty() && p.acksLocal.empty() &&
+		p.acksOne.empty() &&
 		p.commits.answered == p.commits.sent && !p.advanceScheduled && !p.replica.Resigned() && !p.mustFetch() && !p.followers.busy() &&
 		!p.isrRequest.IsOpen() && p.serveQuota.idle() && p.repairs.idle() && p.compaction.idle() &&
 		p.replica.HighWatermark() == p.log.End()
@@ -44,6 +45,7 @@ func (p *Partition) isIdle() bool {
 func (p *Partition) retireLog(c stage.Context) error {
 	p.retired = p.detachLog(c)
 	p.acksAll = ackQueue{}
+	p.acksOne = ackQueue{}
 	p.acksLocal = ackQueue{}
 	p.watchers = watcherQueue{}
 	p.deletions = nil

@@ -109,7 +109,10 @@ type activity struct {
 	// acksAll has the appends with acks=all, which wait for the high watermark. It is the purgatory
 	// of produce requests.
 	acksAll ackQueue
-	// acksLocal has the appends with acks=1, which wait for this node's disk.
+	// acksOne has the appends with acks=1 that wait for the high watermark too, but only while
+	// enough replicas are in sync.
+	acksOne ackQueue
+	// acksLocal has the other appends, which wait for this node's disk.
 	acksLocal ackQueue
 	// roomPoll asks followers for disk space; nil if this leader has never lacked any.
 	roomPoll *replica.RoomPoll

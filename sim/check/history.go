@@ -79,7 +79,7 @@ type Batch struct {
 	Producer  int64 // -1: not idempotent
 	Epoch     int16
 	Sequence  int32
-	// LeaderAckOnly: the batch was sent with acks=1, so its acknowledgement covers only the
+	// LeaderAckOnly: the batch was sent with acks=1, and its acknowledgement may cover only the
 	// leader's copy.
 	LeaderAckOnly bool
 	// Transactional: the batch is part of a transaction. Marker is set if it is a marker instead.

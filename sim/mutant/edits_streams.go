@@ -6,7 +6,7 @@ var streamEdits = []edit{
 		`message.Append{Batch: b, Acks: publishAcks(), MaxTimestamp: b.MaxTimestamp()}`},
 	{"actors/jetstream/publish.go", `const appendTimeout = time.Hour`, `func publishAcks() int16 {
 	if planted.Is("publish-leader-only") {
-		return 1
+		return 0 // only that still waits for the leader alone
 	}
 	return -1
 }

@@ -141,6 +141,11 @@ func (r *Replica) CheckAppend(acks int16) message.Code {
 	return message.OK
 }
 
+// CommitsLeaderAck reports whether an append with acks=1 waits until it is committed, so that a
+// failover keeps it. Some clients send that by default. Under durability=replicated the topic has
+// chosen Kafka's rules.
+func (r *Replica) CommitsLeaderAck(acks int16) bool { return acks == 1 && r.leadership.Config.Fsync }
+
 // HasMinISR reports whether the in-sync set is large enough for acks=all: min.insync.replicas, or
 // all replicas if there are fewer, as in Kafka (Partition.effectiveMinIsr). With fewer, nothing is
 // committed either. Committed records must survive the loss of all but one of these replicas,
