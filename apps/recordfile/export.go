@@ -139,7 +139,7 @@ func (e *Export) Printed(r *kgo.Record) {
 	}
 }
 
-const abortedRemedy = "which an import would commit: add --read-committed"
+const abortedRemedy = "which an import would commit: leave out --read-committed=false"
 
 // Finish returns an error if a range is incomplete.
 func (e *Export) Finish() error {

@@ -97,7 +97,7 @@ If none is configured, a terminal and a search such as --filter use the cluster'
 	f.StringVarP(&s.format, "format", "f", "value", "output format: value, key-value, json or a template")
 	f.BoolVar(&s.json, "json", false, "write a line of JSON for each record: --format json")
 	f.BoolVar(&s.exact, "exact", false, "with --json, add the stored bytes of a decoded record if its JSON lacks some")
-	f.BoolVar(&s.committed, "read-committed", false, "skip records of open and aborted transactions")
+	f.BoolVar(&s.committed, "read-committed", true, "skip aborted transactions, and wait for open ones; =false prints them too")
 	return c
 }
 

@@ -37,7 +37,7 @@ func (s *consumeFlags) checkQueueFlags(c *cobra.Command) error {
 		return usagef("--ack %s: write accept, release or reject", s.ack)
 	case f.Changed("from"):
 		return usagef("--from and --queue do not go together: a new group begins at its setting share.auto.offset.reset; see also 'troupe queue reset'")
-	case s.committed:
+	case f.Changed("read-committed"):
 		return usagef("--read-committed and --queue do not go together: the group has the setting share.isolation.level")
 	case s.group != "" || len(s.partitions) > 0 || f.Changed("to"):
 		return usagef("--queue does not go together with --group, --partition or --to")

@@ -59,7 +59,7 @@ var kafkaFlags = []kafkaFlag{
 	{names: "from-beginning", commands: "consume", flag: "from", value: "start"},
 	{names: "offset", commands: "consume", flag: "from", value: "%"},
 	{names: "max-messages", commands: "consume", flag: "count", value: "%"},
-	{names: "isolation-level", commands: "consume", advice: "write --read-committed, or leave it out"},
+	{names: "isolation-level", commands: "consume", advice: "leave it out, or write --read-committed=false"},
 	{names: "property formatter formatter-property", commands: "consume", advice: `write --format key-value, or a template like --format '%k %v\n'`},
 	{names: "property reader-property", commands: "produce", advice: "write --key-separator for keys, --header for headers, and --null"},
 	{names: "compression-codec", flag: "compression", value: "%"},

@@ -149,11 +149,11 @@ func (f *salvageFlags) run(c *cobra.Command, name string, paths []string) error 
 func printSalvageWarnings(out io.Writer, source *segment.Salvage) {
 	if source.Cut > 0 {
 		fmt.Fprintf(out, "warning: %d transactions may have begun before these records: their first part is in the topic, "+
-			"and is aborted there; read it without --read-committed\n", source.Cut)
+			"and is aborted there; read it with --read-committed=false\n", source.Cut)
 	}
 	if source.MarkerOnly > 0 {
 		fmt.Fprintf(out, "warning: %d committed transactions have only their marker here, and were not written. Their records are in the topic, "+
-			"and may be aborted there: the log says \"transaction aborted\" with the first offset. Read them without --read-committed, "+
+			"and may be aborted there: the log says \"transaction aborted\" with the first offset. Read them with --read-committed=false, "+
 			"or name the segments of a directory that has the marker, with --from that offset\n", source.MarkerOnly)
 	}
 	for _, folder := range source.WithoutJournal {
