@@ -2,9 +2,12 @@ package registry
 
 import (
 	"slices"
+	"strconv"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/registry/catalogview"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/record"
@@ -108,7 +111,15 @@ func (w *writer) decideGroup(c stage.Context, synced message.Problem) {
 	config := img.TopicConfig(t, img.Layers(c.Self().Node, w.opts.Static))
 	d := &decider{rules: w.opts.Rules, editor: view.Catalog.Edit(), offset: view.Offset, millis: c.Now().UnixMilli(), mirror: mirrorOf(img),
 		batchBytesMax: int(min(int64(config.MaxMessageBytes), config.SegmentBytes))}
+	d.rules.LostMillis = lostMillis(img, t)
 	w.request = c.Offload(decideCost, func() any { return d.decideAll(changes) })
+}
+
+// lostMillis returns the time of the topic's last restore, failover or unclean election; 0 if it
+// has had none.
+func lostMillis(img *image.Image, t *image.Topic) int64 {
+	marked, _ := strconv.ParseInt(img.Config(message.ResourceTopic, t.Name)[setting.RegistryLostAt], 10, 64)
+	return max(marked, t.Partitions[0].Unclean.Last().Millis)
 }
 
 // dropOutdated refuses the changes that were sent for another leader epoch, or whose forwarder has

@@ -86,6 +86,9 @@ func (t mirroredTopic) decide() message.Problem {
 		next.CaughtUp = false
 	case t.Op == message.MirrorPromote:
 		p = t.promote()
+		if t.mirror.State == message.MirrorFailedOver {
+			t.markLostSchemas(t.Name)
+		}
 		next.Promoted = true
 		next.Stopped = ""
 	default:

@@ -162,6 +162,7 @@ func (t *task) openRestored(r *message.RestoredTopic) message.Problem {
 	}
 	of := message.Resource{Kind: message.ResourceTopic, Name: r.Name}
 	t.collect(configChanges(of, t.image().Config(of.Kind, of.Name), overridesOf(r.Configs))...)
+	t.markLostSchemas(r.Name)
 	t.collect(&message.RestoreRecord{Topic: topic.ID, Source: r.Source})
 	return message.Problem{}
 }

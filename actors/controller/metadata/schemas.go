@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -24,6 +25,16 @@ func (t *task) checkSchemasGrowth(topic *image.Topic) message.Problem {
 		return refuse(message.InvalidPartitions, "A schema registry needs _schemas to have one partition.")
 	}
 	return message.Problem{}
+}
+
+// markLostSchemas notes that a restore or a failover may have lost the newest records of a topic,
+// if it is _schemas. The record must follow those of the topic's other settings.
+func (t *task) markLostSchemas(topic string) {
+	if topic == message.SchemasTopic && t.image().Level() >= message.Level8 {
+		of := message.Resource{Kind: message.ResourceTopic, Name: topic}
+		now := strconv.FormatInt(t.Now.UnixMilli(), 10)
+		t.collect(&message.ConfigRecord{Resource: of, Key: setting.RegistryLostAt, Value: &now})
+	}
 }
 
 // stateTopics returns the topics that gain replicas when nodes join.

@@ -34,6 +34,8 @@ type Rules struct {
 	Parser  Parser
 	// BytesMax is the size of the catalog from which on it only shrinks; 0: no limit.
 	BytesMax int64
+	// LostMillis is the last time at which the newest schemas may have been lost; 0: never.
+	LostMillis int64
 }
 
 // Action is the kind of a change.

@@ -139,7 +139,34 @@ func (r Rules) idFor(v *catalog.Version) (int32, error) {
 	if r.Catalog.LastID(context) == math.MaxInt32 {
 		return 0, Errorf(NotPermitted, "%s has used the highest possible id: use another context", describe(context))
 	}
-	return r.Catalog.LastID(context) + 1, nil
+	return int32(min(int64(r.Catalog.LastID(context))+r.lostIDs(context)+1, math.MaxInt32)), nil
+}
+
+// The gap after a loss grows with the time since the last known schema. So two restores of the same
+// backup leave different gaps.
+const (
+	lostIDsMin, lostIDsMax = 10_000, 1_000_000
+	millisPerLostID        = 10_000
+)
+
+// lostIDs returns how many IDs a context skips, because clients may know other schemas by them.
+func (r Rules) lostIDs(context string) int64 {
+	if r.LostMillis == 0 {
+		return 0
+	}
+	newest := int64(0)
+	for v := range r.Catalog.WithID(context, r.Catalog.LastID(context)) {
+		if !v.Deleted && (newest == 0 || v.Timestamp < newest) { // a deletion renews the timestamp
+			newest = v.Timestamp
+		}
+	}
+	switch {
+	case newest > r.LostMillis:
+		return 0
+	case newest == 0:
+		return lostIDsMin
+	}
+	return lostIDsMin + (r.LostMillis-newest)/millisPerLostID%lostIDsMax
 }
 
 // store returns the records that add a version, after those that delete others for good.
