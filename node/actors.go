@@ -119,6 +119,9 @@ func Raise(s stage.Stage, p Parts) {
 	s.Spawn(message.SharesAt(n), share.NewRouter(p.Config.Values, p.Usage.QueueIndexes))
 	replica, groups, transactions := p.partitionOptions(l), groupSettings(l), txnSettings(l)
 	groups.MembersBytesMax = max(p.Usage.Groups.Limit().Bytes, membersBytesMin)
+	if l.Bool(setting.Safeguards) && !l.IsSet("offsets.retention.minutes") {
+		groups.KeepsOverdue = p.Usage.Groups.HasRoom
+	}
 	s.Spawn(message.BrokerAt(n), func() stage.Actor {
 		return broker.New(broker.Options{
 			Directory:    p.Directory,
@@ -234,6 +237,7 @@ func groupSettings(l setting.Layers) group.Settings {
 		BatchBytesMax:          int(l.Number("message.max.bytes")) * 9 / 10,
 		Retention:              time.Duration(l.Number("offsets.retention.minutes")) * time.Minute,
 		RetentionCheckInterval: l.Millis("offsets.retention.check.interval.ms"),
+		KeepsStarts:            l.Bool(setting.Safeguards),
 		Consumer: group.ConsumerSettings{
 			SizeMax:    int(l.Number("group.consumer.max.size")),
 			Assignors:  l.Strings("group.consumer.assignors"),

@@ -116,6 +116,7 @@ type Broker struct {
 	fullDisk     fullDisk
 	purger       purger
 	snapshots    snapshotRounds
+	firstFetches firstFetches
 }
 
 // localTopic is a topic with replicas on this node, as it was last applied to them.
@@ -175,7 +176,12 @@ func (b *Broker) Receive(c stage.Context) {
 		b.producerIDsAllocated(c, m)
 	case *message.AwaitServing:
 		b.awaitServing(c)
+	case *message.WatchFirstFetches:
+		b.firstFetches.watch(c, m)
+	case *message.FirstFetches:
+		b.firstFetches.report(c, m)
 	case *heartbeatDue:
+		b.firstFetches.expire(c.Now())
 		b.heartbeatDue(c)
 	case *message.BrokerHeartbeatResponse:
 		b.handleHeartbeatResponse(c, m)

@@ -89,7 +89,11 @@ func (b *Broker) addIfChanged(before *image.Image, t *image.Topic, changed *mess
 	if t == nil {
 		return
 	}
-	if was := before.StoredTopic(t.ID); was != nil && was.Name != t.Name {
+	was := before.StoredTopic(t.ID)
+	if was == nil {
+		changed.Created = append(changed.Created, t.Name)
+	}
+	if was != nil && was.Name != t.Name {
 		changed.Grown = append(changed.Grown, was.Name, t.Name)
 	} else if was == nil || len(was.Partitions) != len(t.Partitions) {
 		changed.Grown = append(changed.Grown, t.Name)

@@ -123,10 +123,10 @@ func TestCoordinatorsAreSentChangedTopics(t *testing.T) {
 		record message.MetadataRecord
 		want   string
 	}{
-		{&message.TopicRecord{Name: "u", ID: message.TopicID{5}}, "[{[] [u]}]"},
-		{partition(topicT, 1, 0, 2), "[{[] [t]}]"},
+		{&message.TopicRecord{Name: "u", ID: message.TopicID{5}}, "[{[] [u] [u]}]"},
+		{partition(topicT, 1, 0, 2), "[{[] [t] []}]"},
 		{partition(topicT, 1, 1, 2), "[]"},
-		{&message.TopicRemoved{ID: topicT}, "[{[t] []}]"},
+		{&message.TopicRemoved{ID: topicT}, "[{[t] [] []}]"},
 	} {
 		s.apply(step.record)
 		got := []message.TopicsChanged{}
@@ -176,7 +176,8 @@ func TestImageWithoutChangesIsCompared(t *testing.T) {
 	if d := stagetest.Take[*message.DeleteReplica](s.Actor); len(d) != 1 || d[0].To.Partition.Topic != old {
 		t.Errorf("deleted were %+v", d)
 	}
-	if m := stagetest.Take[*message.TopicsChanged](s.Actor); len(m) != 1 || fmt.Sprint(*m[0].Message.(*message.TopicsChanged)) != "{[old] [new t]}" {
+	m := stagetest.Take[*message.TopicsChanged](s.Actor)
+	if len(m) != 1 || fmt.Sprint(*m[0].Message.(*message.TopicsChanged)) != "{[old] [new t] [new]}" {
 		t.Errorf("the coordinator was sent %+v", m)
 	}
 }

@@ -274,6 +274,9 @@ func (k *Coordinator) topicsChanged(c stage.Context, m *message.TopicsChanged) {
 	case active:
 		k.mayServe(c)
 		k.applyEffects(c, k.machine.TopicsChanged(c.Now(), m.Deleted, m.Grown))
+		if f, follows := k.machine.(brain.CreationFollower); follows && len(m.Created) > 0 {
+			k.applyEffects(c, f.TopicsCreated(c.Now(), m.Created))
+		}
 	}
 }
 

@@ -188,6 +188,8 @@ type FetchOffsets struct {
 	// OnlyCopies answers with -1 for the offsets that no mirror has committed. It does not cross
 	// between nodes.
 	OnlyCopies bool
+	// Client has sent the request, and may be a member. It does not cross between nodes either.
+	Client ClientKey
 }
 
 // TopicPartitions lists partitions of one topic.
@@ -280,8 +282,8 @@ type DescribedMember struct {
 
 // TopicsChanged reports to a coordinator which topics were deleted, whose offsets and the like it
 // has to delete too, and which are new or have more partitions. A topic that was deleted and
-// created again is in both lists.
-type TopicsChanged struct{ Deleted, Grown []string }
+// created again is in both lists. Created are the new ones among Grown.
+type TopicsChanged struct{ Deleted, Grown, Created []string }
 
 // CommitTxnOffsets commits offsets as a part of a producer's transaction: they are not visible
 // before the transaction is committed (KIP-98, KIP-447). OffsetsCommitted answers it. A commit

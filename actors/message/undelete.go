@@ -56,6 +56,8 @@ type UndeleteTopic struct {
 	// SkipRules allows a name that the ACLs protect less than the former one.
 	SkipRules    bool
 	ValidateOnly bool
+	// Replaces is an empty topic that has the name now, and is deleted in the same step; zero: none.
+	Replaces TopicID
 }
 
 // TopicUndeleted answers UndeleteTopic.
@@ -97,6 +99,9 @@ func (m *UndeleteTopic) fields(c *codec) {
 	list(c, &m.Configs, configEntryFields)
 	c.bool(&m.SkipRules)
 	c.bool(&m.ValidateOnly)
+	if m.tag() == wireUndeleteTopicReplacing {
+		c.id(&m.Replaces)
+	}
 }
 
 func (m *TopicUndeleted) fields(c *codec) {

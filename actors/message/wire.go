@@ -156,6 +156,10 @@ const (
 	wireTopicUndeleted
 	wireRefillFetch
 	wireRefillFetched
+	wireWatchFirstFetches
+	wireFirstFetchesWatched
+	wireGroupStarted
+	wireUndeleteTopicReplacing // UndeleteTopic where Replaces is set
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -165,7 +169,9 @@ func (*AlterPartition) tag() wireTag          { return wireAlterPartition }
 func (*PartitionsAltered) tag() wireTag       { return wirePartitionsAltered }
 func (*CreateTopics) tag() wireTag            { return wireCreateTopics }
 func (*TopicsCreated) tag() wireTag           { return wireTopicsCreated }
-func (*UndeleteTopic) tag() wireTag           { return wireUndeleteTopic }
+func (*WatchFirstFetches) tag() wireTag       { return wireWatchFirstFetches }
+func (*FirstFetchesWatched) tag() wireTag     { return wireFirstFetchesWatched }
+func (*GroupStarted) tag() wireTag            { return wireGroupStarted }
 func (*TopicUndeleted) tag() wireTag          { return wireTopicUndeleted }
 func (*RefillFetch) tag() wireTag             { return wireRefillFetch }
 func (*RefillFetched) tag() wireTag           { return wireRefillFetched }
@@ -300,6 +306,13 @@ func (m *ReassignPartitions) tag() wireTag {
 		return wireReassignPartitionsPlacement
 	}
 	return wireReassignPartitions
+}
+
+func (m *UndeleteTopic) tag() wireTag {
+	if !m.Replaces.IsZero() {
+		return wireUndeleteTopicReplacing
+	}
+	return wireUndeleteTopic
 }
 
 func (m *DeleteTopics) tag() wireTag {
@@ -437,6 +450,10 @@ var newWireMessage = [...]func() WireMessage{
 	wireRepairFetched:           func() WireMessage { return new(RepairFetched) },
 	wireRefillFetch:             func() WireMessage { return new(RefillFetch) },
 	wireRefillFetched:           func() WireMessage { return new(RefillFetched) },
+	wireWatchFirstFetches:       func() WireMessage { return new(WatchFirstFetches) },
+	wireFirstFetchesWatched:     func() WireMessage { return new(FirstFetchesWatched) },
+	wireGroupStarted:            func() WireMessage { return new(GroupStarted) },
+	wireUndeleteTopicReplacing:  func() WireMessage { return &UndeleteTopic{Replaces: TopicID{1}} },
 	wireFollowerDiskFull:        func() WireMessage { return new(FollowerDiskFull) },
 	wireDiskRoom:                func() WireMessage { return new(DiskRoom) },
 	wireLeaderIdle:              func() WireMessage { return new(LeaderIdle) },

@@ -29,6 +29,7 @@ func anyWireMessage(t *rapid.T, of wireTag) WireMessage {
 	}
 	if m, ok := w.(*FetchOffsets); ok { // nor does this field
 		m.OnlyCopies = false
+		m.Client = 0
 	}
 	if m, ok := w.(*AlterMirrorTopics); ok {
 		for i := range m.Topics {

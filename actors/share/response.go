@@ -85,7 +85,7 @@ func (r *response) find(first, next int64, room int, last *logview.Slice) (s log
 	if s.Bytes == 0 && r.err == nil {
 		s, r.err = r.reader.split.read(view, first, next)
 	}
-	if b.Damaged > 0 && s.Bytes > 0 && r.err == nil {
+	if r.err == nil && logview.NeedsCheck(view, s, r.now) {
 		r.err = logview.FindDamage(view, s)
 	}
 	if s.Bytes == 0 { // compaction has left nothing up to the high watermark

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/tagged"
 	"github.com/troupe-broker/troupe/internal/format/text"
@@ -242,7 +243,8 @@ func (r *restoration) finish(ctx context.Context, targets []*target) error {
 	for _, t := range targets {
 		pause := time.Duration(r.result.Topics[t.row].RetentionPauseMillis) * time.Millisecond
 		if pause > 0 { // it begins now, since the copy may have taken longer
-			t.Configs[protocol.RetentionPausedUntil] = protocol.PauseEnd(time.Now().Add(pause))
+			const name = protocol.RetentionPausedUntil
+			t.Configs[name] = setting.LaterPause(t.Configs[name], protocol.PauseEnd(time.Now().Add(pause)))
 		}
 	}
 	err := r.decide(ctx, targets, func(all *restoring.Topics) restoring.Query { return restoring.Query{Finish: all} })

@@ -120,6 +120,7 @@ func (c *container) configure(line startLine) (*Broker, error) {
 		s.Own["broker.id"] = "1"
 	}
 	maps.Copy(s.Defaults, brokerOnlyDefaults(s.given))
+	s.Defaults["safeguards.enable"] = "false" // tests must see what they would see on Kafka
 	s.Defaults["http.listener"] = httpListener(isSecured(s.given))
 	config, err := node.Load(s.Sources)
 	if err != nil {

@@ -64,6 +64,7 @@ func (l *Log) appendOnce(b record.Batch, aborted *logview.AbortedTxn, now time.T
 	l.activeSize += int64(len(b))
 	l.end = b.NextOffset()
 	l.recentEnds.add(position{l.activeSize, l.end})
+	l.fresh.appended(b.BaseOffset(), now)
 	l.unsynced.active = true
 	return nil
 }

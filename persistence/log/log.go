@@ -117,6 +117,7 @@ type Log struct {
 	index       indexBuilder
 	recentEnds  recentEnds
 
+	fresh  freshness
 	aborts aborts
 
 	// epochsFile is the file "epochs", startFile the file "start", and firstBase the offset that

@@ -20,6 +20,7 @@ type view struct {
 	aborted    []logview.AbortedTxn // of the active segment
 
 	highWatermark, previous position // where batches end in the active segment; see recentEnds
+	freshFrom, freshSince   int64    // first and began of the log's freshness
 }
 
 // View is an immutable view for readers, with the given bounds; the log fills in LogStart,
@@ -31,6 +32,8 @@ func (l *Log) View(b logview.Bounds) logview.View {
 	l.recentEnds.setHighWatermark(b.HighWatermark)
 	v.highWatermark = l.recentEnds.highWatermark
 	v.previous = l.recentEnds.previous
+	v.freshFrom = l.fresh.first
+	v.freshSince = l.fresh.began
 	return v
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/troupe-broker/troupe/persistence/ids"
 )
@@ -54,6 +55,15 @@ type InspectableView interface {
 	Verify(from, limit int64) (damaged []Damaged, read int64, err error)
 	// Unreadable is how many batches with unreadable records were found so far.
 	Unreadable() int
+	// IsFresh reports whether the batches from an offset on were appended within the last minute.
+	IsFresh(offset int64, now time.Time) bool
+}
+
+// NeedsCheck reports whether a disk may have changed the batches of a slice. A reader must then
+// call FindDamage before it passes them on.
+func NeedsCheck(v View, s Slice, now time.Time) bool {
+	inspectable, ok := v.(InspectableView)
+	return ok && s.Bytes > 0 && (v.Bounds().Damaged > 0 || !inspectable.IsFresh(s.First, now))
 }
 
 // FindDamage checks the batches of a slice. The first damage is returned as a *Damaged.

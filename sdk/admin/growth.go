@@ -49,8 +49,10 @@ type growthFacts struct {
 	settings settingMap
 	// hasKeys and hasChangeEvents describe a sample of the newest records.
 	hasKeys, hasChangeEvents bool
-	readers                  []keyReader
-	unknown                  []string
+	// keepsStarts is set if the cluster starts groups at the beginning of added partitions.
+	keepsStarts bool
+	readers     []keyReader
+	unknown     []string
 }
 
 // keyReader is a group with the topics that it reads.
@@ -109,7 +111,7 @@ func (f *growthFacts) preview() GrowthPreview {
 	} else if f.hasKeys && len(p.Dependents) == 0 {
 		p.Unknown = append(p.Unknown, fmt.Sprintf(keyed, "a reader without a group relies"))
 	}
-	if len(others) > 0 {
+	if len(others) > 0 && !f.keepsStarts {
 		p.Unknown = append(p.Unknown, fmt.Sprintf(skipHarm, text.List(others)))
 	}
 	return p

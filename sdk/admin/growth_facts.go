@@ -50,10 +50,12 @@ func (c *Client) PreviewGrowth(ctx context.Context, topics ...SettingsChange) ([
 		// A failure leaves the settings nil, which loadTopic reports.
 		_ = s.LoadSettings(ctx, s.Topics, "cleanup.policy", "nats.subjects", "nats.stream")
 		common.loadReaders(ctx, s)
+		common.keepsStarts = hasSafeguards(ctx, c, s)
 	}
 	var all []GrowthPreview
 	for _, change := range topics {
 		facts := growthFacts{topic: change.Topic, readers: common.readers, unknown: slices.Clone(common.unknown)}
+		facts.keepsStarts = common.keepsStarts
 		if err == nil {
 			facts.loadTopic(ctx, c, cmp.Or(s.Topic(change.Topic), &Topic{Err: kerr.UnknownTopicOrPartition}))
 		}
@@ -65,6 +67,17 @@ func (c *Client) PreviewGrowth(ctx context.Context, topics ...SettingsChange) ([
 		all = append(all, facts.preview())
 	}
 	return all, nil
+}
+
+// hasSafeguards reports false if the user may not read the brokers' settings.
+func hasSafeguards(ctx context.Context, c *Client, s *Survey) bool {
+	if len(s.Nodes) == 0 {
+		return false
+	}
+	const name = "safeguards.enable"
+	node := fmt.Sprint(s.Nodes[0])
+	settings, _ := describeSettings(ctx, c.kafka, kmsg.ConfigResourceTypeBroker, []string{node}, name)
+	return settings[node][name] == "true"
 }
 
 func (f *growthFacts) skip(format string, values ...any) {

@@ -123,6 +123,7 @@ func brokerJobs() []*job {
 			job{name: "clients", packages: "tests/exchange tests/telemetry", watches: "transport/kafka"},
 			job{name: "groups", packages: "tests/groups", watches: "actors/coordinator"},
 			job{name: "undelete", packages: "tests/undelete", watches: broker},
+			job{name: "defaults", packages: "tests/defaults", watches: broker + "transport/kafka"},
 			job{name: "queues", packages: "tests/queues", watches: "actors/share actors/coordinator"},
 			job{name: "jetstream", packages: "tests/jetstream", watches: "actors/jetstream transport/nats"},
 			job{name: "nats", packages: "tests/streams", watches: "actors/jetstream transport/nats"}),

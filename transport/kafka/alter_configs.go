@@ -47,14 +47,15 @@ func (r *Request) alterResources(c stage.Context, ask *message.AlterConfigs, res
 		}
 		return refused.Code != message.OK
 	})
-	checkAuthors(c, r, ask, add, func(c stage.Context) {
+	alter := func(c stage.Context) {
 		askController(c, r, ask, adminTimeout, func(c stage.Context, results *message.Results, p message.Problem) {
 			for i, p := range problems(results, p, len(ask.Resources)) {
 				add(ask.Resources[i].Resource, p)
 			}
 			r.Respond(c, resp)
 		})
-	})
+	}
+	checkAuthors(c, r, ask, add, func(c stage.Context) { guardOmissions(c, r, ask, add, alter) })
 }
 
 // checkAuthors takes out the groups whose change needs rights to topics that the client lacks.

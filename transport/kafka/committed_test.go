@@ -121,7 +121,8 @@ func TestOffsetsAreFetched(t *testing.T) {
 			want.MemberEpoch = 4
 		}
 		h := coordinated(t, func(at message.Address, ask any) any {
-			if at != coordinatorAt(here) || !reflect.DeepEqual(ask, want) {
+			want.Client = ask.(*message.FetchOffsets).Client
+			if at != coordinatorAt(here) || !reflect.DeepEqual(ask, want) || want.Client == 0 {
 				t.Errorf("version %d: %v was asked\n%+v, not\n%+v", version, at, ask, want)
 			}
 			return &message.OffsetsFetched{Topics: []message.FetchedTopic{{Topic: "t", Offsets: []message.FetchedOffset{{Partition: 1, Offset: 41, LeaderEpoch: 2, Metadata: "note"},

@@ -210,6 +210,11 @@ func (r *Request) clientHost() string {
 	return "/" + remote
 }
 
+// clientKey stands for the client's host and ID, on all of its connections.
+func (r *Request) clientKey() message.ClientKey {
+	return message.NewClientKey(r.clientHost(), r.clientID)
+}
+
 // stringOrEmpty returns the string behind a pointer, empty for null.
 func stringOrEmpty(text *string) string {
 	if text == nil {

@@ -32,7 +32,7 @@ func onCreatePartitions(c stage.Context, r *Request, q *kmsg.CreatePartitionsReq
 		}
 		allowed = append(allowed, more)
 	}
-	guardStreamNames(c, r, allowed, func(c stage.Context, refusals map[string]string) {
+	guardGrowth(c, r, allowed, func(c stage.Context, refusals map[string]string) {
 		ask := &message.CreatePartitions{ValidateOnly: q.ValidateOnly}
 		for _, more := range allowed {
 			if why := refusals[more.Name]; why != "" {

@@ -192,6 +192,22 @@ func onUndelete(q ownRequest, c stage.Context, query *protocol.DeletedQuery) {
 	for name, value := range image.Overrides(u.Settings).All() {
 		ask.Configs = append(ask.Configs, message.ConfigEntry{Name: name, Value: &value})
 	}
+	deleted, namesake := q.Image.StoredTopicByAnyID(id), q.Image.Topic(u.Name)
+	if deleted == nil || namesake == nil || !deleted.IsDeleted() || !q.Image.IsSuccessor(namesake, deleted) ||
+		q.Image.Level() < message.Level8 {
+		askToUndelete(c, q, ask)
+		return
+	}
+	// Consumers create topics too. One that gets a record meanwhile is kept like any deleted topic.
+	findWritten(c, q.Request, []*image.Topic{namesake}, func(c stage.Context, written string) {
+		if written == "" {
+			ask.Replaces = namesake.ID
+		}
+		askToUndelete(c, q, ask)
+	})
+}
+
+func askToUndelete(c stage.Context, q ownRequest, ask *message.UndeleteTopic) {
 	askController(c, q.Request, ask, deletedQueryTimeout,
 		func(c stage.Context, m *message.TopicUndeleted, p message.Problem) {
 			if p.Code == message.OK {

@@ -66,6 +66,8 @@ type fetch struct {
 	number uint64
 	// examined has the partitions that this fetch has read, in the order of the response.
 	examined []*session.Partition
+	// begun are the first fetches of partitions that the broker actor has yet to get.
+	begun []message.ReadPosition
 	// bytes is the size of the records found.
 	bytes int
 	// respondNow is set for an error, a divergence, or more records than one slice has.
@@ -117,6 +119,7 @@ func (f *fetch) readQueued(c stage.Context) {
 
 // respondOrPark responds if the fetch has enough. Otherwise it watches the partitions and parks.
 func (f *fetch) respondOrPark(c stage.Context) {
+	f.reportBegun(c)
 	if f.canRespond() {
 		f.respond(c)
 		return
@@ -163,6 +166,7 @@ func (f *fetch) canRespond() bool {
 func (f *fetch) logChanged(c stage.Context, p *session.Partition) {
 	f.image = f.r.conn.latestImage(c, f.image)
 	f.fetchPartition(c, p)
+	f.reportBegun(c)
 	if f.canRespond() {
 		f.respond(c)
 		return
@@ -185,7 +189,13 @@ func (f *fetch) fetchPartition(c stage.Context, p *session.Partition) {
 		p.FetchNumber = f.number
 		f.examined = append(f.examined, p)
 	}
+	from := p.Offset
 	p.Result = f.readPartition(c, p)
+	if o := &p.Result; !p.HasBegun && o.Code == message.OK && !o.Opening && !o.Diverging {
+		p.HasBegun = true
+		at := message.ReadPosition{Partition: p.Metadata.ID, LeaderEpoch: p.Metadata.LeaderEpoch, Offset: from}
+		f.begun = append(f.begun, at)
+	}
 	f.sendAwayAtEnd(c, p)
 	f.bytes += p.Result.Slice.Bytes
 	f.respondNow = f.respondNow || p.Result.Code != message.OK || p.Result.Diverging || p.Result.Redirected
@@ -193,6 +203,14 @@ func (f *fetch) fetchPartition(c stage.Context, p *session.Partition) {
 		f.opening++
 		f.session.Dequeue(p)
 		f.r.conn.watchLog(c, p, logview.Bounds{HighWatermark: -1}).opening = f
+	}
+}
+
+// reportBegun reports where the client has begun to read, which its group may have to remember.
+func (f *fetch) reportBegun(c stage.Context) {
+	if len(f.begun) > 0 {
+		c.Send(message.BrokerAt(f.r.Node()), &message.FirstFetches{Client: f.r.clientKey(), Positions: f.begun})
+		f.begun = nil
 	}
 }
 
@@ -338,18 +356,17 @@ func (f *fetch) readBatches(c stage.Context, p *session.Partition, view logview.
 	if b.IsRemote(p.Offset) {
 		return f.readRemote(c, p, out, limit, room, oneAtLeast)
 	}
-	read := readNonEmpty
-	if b.Damaged > 0 {
-		read = readIntact
-	}
-	slice, err := read(view, p.Offset, limit, max(room, 0), oneAtLeast)
+	slice, err := readNonEmpty(view, p.Offset, limit, max(room, 0), oneAtLeast)
 	if errors.Is(err, logview.ErrOffsetOutOfRange) && b.Tier.HasRecords() && p.Offset < b.Tier.End {
 		return f.readRemote(c, p, out, limit, room, oneAtLeast) // the file has just been deleted
 	}
 	if err != nil {
-		return session.Result{Code: f.r.conn.readFailed(c, p, err)}
+		return session.Result{Code: f.readFailed(c, p, b, err)}
 	}
 	out.Slice = slice
+	if logview.NeedsCheck(view, slice, c.Now()) {
+		out.Unchecked = view
+	}
 	out.Deferred = slice.Bytes == 0
 	// More is there, in the next file or beyond the limit, and waiting brings none of it.
 	f.respondNow = f.respondNow || slice.Bytes > 0 && slice.Next < limit
@@ -377,20 +394,6 @@ func readNonEmpty(view logview.View, offset, limit int64, most int, oneAtLeast b
 		}
 	}
 	return found, err
-}
-
-// readIntact is readNonEmpty for a log with known damage. It checks the batches, which some clients
-// do not, and ends before a damaged one.
-func readIntact(view logview.View, offset, limit int64, most int, oneAtLeast bool) (logview.Slice, error) {
-	s, err := readNonEmpty(view, offset, limit, most, oneAtLeast)
-	if err != nil {
-		return s, err
-	}
-	err = logview.FindDamage(view, s)
-	if damage, is := errors.AsType[*logview.Damaged](err); is && damage.First > offset {
-		return readNonEmpty(view, offset, damage.First, most, oneAtLeast)
-	}
-	return s, err
 }
 
 // readFailed logs unreadable bytes, once for each error, and returns the error code for the client.

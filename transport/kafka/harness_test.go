@@ -431,7 +431,12 @@ func (h *harness) Stop(at message.Address) {
 	h.inbox = append(h.inbox, delivery{what: stage.Stopping{}})
 }
 
-func (h *harness) Send(to message.Address, what any) { h.sent = append(h.sent, sent{to, what}) }
+// Send leaves out the reports of first fetches, which tests/defaults follows to their groups.
+func (h *harness) Send(to message.Address, what any) {
+	if _, isReport := what.(*message.FirstFetches); !isReport {
+		h.sent = append(h.sent, sent{to, what})
+	}
+}
 
 func (h *harness) Ask(to message.Address, what any, patience time.Duration) stage.RequestID {
 	h.number++

@@ -74,7 +74,11 @@ func respondMetadata(c stage.Context, r *Request, q *kmsg.MetadataRequest) {
 		return
 	}
 	ask := &message.CreateTopics{Topics: missing}
-	r.useMutations(c, len(missing)*r.newPartitionCount(&missing[0]), false)
+	partitions := 0
+	for i := range missing {
+		partitions += r.newPartitionCount(&missing[i])
+	}
+	r.useMutations(c, partitions, false)
 	askController(c, r, ask, autoCreateTimeout, func(c stage.Context, m *message.TopicsCreated, _ message.Problem) {
 		r.Image = r.conn.latestImage(c, r.Image)
 		resp := metadataResponse(c, r, q, refused)
@@ -97,8 +101,8 @@ func reportTopicLimits(resp *kmsg.MetadataResponse, created *message.TopicsCreat
 	}
 }
 
-// missingTopics returns the topics that the request creates, with the broker's defaults, and those
-// that the client may not create.
+// missingTopics returns the topics that the request creates, and those that the client may not
+// create.
 func missingTopics(c stage.Context, r *Request, q *kmsg.MetadataRequest) (missing []message.NewTopic, refused map[string]bool) {
 	if r.Version >= 4 && !q.AllowAutoTopicCreation || !r.conn.resolveSettings(r.Image).parsed.autoCreate {
 		return nil, nil
@@ -121,7 +125,9 @@ func missingTopics(c stage.Context, r *Request, q *kmsg.MetadataRequest) (missin
 				refused = map[string]bool{}
 			}
 			refused[*name] = true
-		} else if !invalidTopicName(*name) && !r.Image.BlocksAutoCreation(*name, r.Layers()) {
+		} else if deleted := r.Image.Predecessor(*name); deleted != nil && r.hasSafeguards() {
+			missing = append(missing, r.Image.Successor(deleted))
+		} else if !invalidTopicName(*name) {
 			missing = append(missing, message.NewTopic{Name: *name, Partitions: -1, ReplicationFactor: -1})
 		}
 	}

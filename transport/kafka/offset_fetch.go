@@ -82,6 +82,7 @@ func fetchGroup(c stage.Context, r *Request, q *kmsg.OffsetFetchRequestGroup, st
 		return
 	}
 	ask := &message.FetchOffsets{Group: q.Group, Member: stringOrEmpty(q.MemberID), MemberEpoch: q.MemberEpoch, All: q.Topics == nil, RequireStable: stable}
+	ask.Client = r.clientKey()
 	_, ask.OnlyCopies = protocol.Field(&q.UnknownTags, protocol.OnlyCopiesTag)
 	for i, t := range topics {
 		if t.code == message.OK {

@@ -3,6 +3,7 @@ package image
 import (
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 	"time"
 
@@ -107,21 +108,57 @@ func (i *Image) FormerlyNamed(name string) iter.Seq2[*Topic, message.Deletion] {
 	}
 }
 
-// BlocksAutoCreation reports whether the latest topic of a name can be undeleted, and has settings
-// or partitions that an automatic creation would not give it. A running producer would otherwise
-// replace a compacted or validated topic by a plain one, within a second of its deletion.
-func (i *Image) BlocksAutoCreation(name string, l setting.Layers) bool {
-	var latest *Topic
+// Predecessor returns the latest topic of a name that can be undeleted; nil if there is none.
+func (i *Image) Predecessor(name string) (latest *Topic) {
 	for t := range i.FormerlyNamed(name) {
 		if d := t.Deletion(); t.IsDeleted() && d.Name == name && (latest == nil || d.Index > latest.Deletion().Index) {
 			latest = t
 		}
 	}
-	if latest == nil || l.Bool(setting.DeletedTopicAutoCreate) {
-		return false
+	return latest
+}
+
+// Successor returns the topic that a client creates automatically in place of a deleted one. It has
+// the same partitions and settings, so keys stay in place and its records are kept and validated
+// as before. Only a NATS client can create a stream.
+func (i *Image) Successor(deleted *Topic) message.NewTopic {
+	n := message.NewTopic{Name: deleted.Deletion().Name, Partitions: int32(len(deleted.Partitions)),
+		ReplicationFactor: -1}
+	if replicas := deleted.Partitions[0].ReplicationFactor(); replicas <= i.UncordonedCount() {
+		n.ReplicationFactor = int16(replicas)
 	}
-	return len(i.Config(message.ResourceTopic, latest.Name)) > 0 ||
-		int64(len(latest.Partitions)) != l.Number("num.partitions")
+	own := i.Config(message.ResourceTopic, deleted.Name)
+	if stream := own["nats.stream"]; stream != "" && !setting.ParseStream(stream).Shared {
+		return n
+	}
+	for name, value := range own.All() {
+		isTemporary := name == protocol.RetentionPausedUntil || strings.HasSuffix(name, ".throttled.replicas")
+		if !isTemporary && !strings.HasPrefix(name, "nats.") {
+			n.Configs = append(n.Configs, message.ConfigEntry{Name: name, Value: &value})
+		}
+	}
+	return n
+}
+
+// IsSuccessor reports whether a topic is what a client would have created in place of a deleted one.
+func (i *Image) IsSuccessor(t, deleted *Topic) bool {
+	n, own := i.Successor(deleted), i.Config(message.ResourceTopic, t.Name)
+	differs := func(c message.ConfigEntry) bool { return own[c.Name] != *c.Value }
+	return t.Name == n.Name && isNew(t) && len(t.Partitions) == int(n.Partitions) && len(own) == len(n.Configs) &&
+		!slices.ContainsFunc(n.Configs, differs)
+}
+
+func isNew(t *Topic) bool { return len(t.Deletions) == 0 && t.Mirror == nil && t.RestoredFrom == "" }
+
+// FirstLeaderEpoch returns a leader epoch above those of the stored topics that had a name. A
+// consumer that has kept its position in one of them then finds that the log was truncated.
+func (i *Image) FirstLeaderEpoch(name string) (epoch int32) {
+	for t := range i.FormerlyNamed(name) {
+		for p := range t.Partitions {
+			epoch = max(epoch, t.Partitions[p].LeaderEpoch+1)
+		}
+	}
+	return epoch
 }
 
 // Renames returns a number that changes whenever a topic is deleted without a purge, or undeleted.

@@ -75,7 +75,7 @@ func (t *task) alterResource(r *message.AlterResource, replace bool) message.Pro
 	}
 	next := own
 	if replace {
-		next = keepProtection(own, keptByReplace(own))
+		next = own.KeptByReplace()
 	}
 	for _, op := range r.Ops {
 		value, err := t.alterValue(scope, r.Resource, next, op)

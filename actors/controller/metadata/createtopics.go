@@ -68,10 +68,11 @@ func (t *task) createTopic(n *message.NewTopic, r *message.TopicCreated, room *i
 	r.Partitions = int32(len(placed))
 	r.ReplicationFactor = int16(len(placed[0]))
 	t.collect(&message.TopicRecord{Name: n.Name, ID: r.ID, Internal: isInternalTopic(n.Name)})
-	chosen := placementOfNew(len(n.Assignment) > 0)
+	chosen, firstEpoch := placementOfNew(len(n.Assignment) > 0), t.image().FirstLeaderEpoch(n.Name)
 	for i, replicas := range placed {
 		partition := t.newPartition(message.PartitionID{Topic: r.ID, Index: int32(i)}, replicas)
 		partition.Placement = chosen
+		partition.LeaderEpoch = max(partition.LeaderEpoch, firstEpoch)
 		t.collect(partition)
 	}
 	r.Configs = sortConfigs(configs)

@@ -26,18 +26,6 @@ func whyUndeletable(topic string, own image.Overrides) string {
 	return ""
 }
 
-// keepProtection adds a topic's protective settings to the overrides that stay when a request
-// replaces all. Only a request that names such a setting changes it.
-func keepProtection(own, kept image.Overrides) image.Overrides {
-	for _, name := range []string{protocol.DeletionProtection, protocol.OriginTopics, setting.PartitionsFixed,
-		protocol.RetentionPausedUntil} {
-		if value, has := own[name]; has {
-			kept = kept.With(name, &value)
-		}
-	}
-	return kept
-}
-
 func isOnlyCompacted(t *setting.Topic) bool { return t.CleanupCompact && !t.CleanupDelete }
 
 // hasCompactPolicy reports whether overrides have cleanup.policy=compact. An inherited policy does

@@ -10,7 +10,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
@@ -50,29 +49,6 @@ func keptKeyPrefix(r *message.AlterResource, own, next image.Overrides) *string 
 
 func keyPrefix(o image.Overrides) subject.Prefix {
 	return setting.KeyPrefix(o["nats.prefix"], o["nats.subjects"], o["nats.stream"])
-}
-
-// streamSettings are the settings that make a topic a stream. ownLogSettings are those that a NATS
-// client's stream has set besides.
-var (
-	streamSettings = []string{"nats.subjects", "nats.stream", "nats.prefix", setting.NATSHistory}
-	ownLogSettings = []string{"cleanup.policy", "retention.ms", "retention.bytes", "max.message.bytes"}
-)
-
-// keptByReplace returns the overrides that stay when a request replaces all without naming them.
-// Tools that send such requests do not know streams, and would end one or expire its messages.
-// Nor do they know the rules that a migration has stored for a queue.
-func keptByReplace(own image.Overrides) (kept image.Overrides) {
-	names := streamSettings
-	if !setting.ParseStream(own["nats.stream"]).Shared {
-		names = slices.Concat(names, ownLogSettings)
-	}
-	for name, value := range own {
-		if slices.Contains(names, name) || protocol.IsQueueRule04(name, value) {
-			kept = kept.With(name, &value)
-		}
-	}
-	return kept
 }
 
 // needsOnePartition returns why a topic's stream cannot have several partitions; empty if it can.

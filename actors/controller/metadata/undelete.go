@@ -40,7 +40,7 @@ func undeleteTopic(t *task, m *message.UndeleteTopic) *message.TopicUndeleted {
 
 func (u undeletion) decide() message.Problem {
 	t, name := u.task, u.request.Name
-	if p := u.checkName(); p.Code != message.OK {
+	if p := u.claimName(); p.Code != message.OK {
 		return p
 	}
 	own := t.image().Config(message.ResourceTopic, u.topic.Name)
@@ -73,9 +73,15 @@ func (u undeletion) separateIDs() {
 	}
 }
 
-// checkName refuses a name that is taken, or that the ACLs protect less than the former one.
-func (u undeletion) checkName() message.Problem {
+// claimName refuses a name that is taken, or that the ACLs protect less than the former one. It
+// deletes the topic that the request replaces.
+func (u undeletion) claimName() message.Problem {
 	t, name, former := u.task, u.request.Name, u.topic.Deletion().Name
+	if other := t.image().Topic(name); other != nil && other.ID == u.request.Replaces && name == former {
+		u.warn("the empty topic that had taken the name %s is deleted", name)
+		t.collect(deletionRecords(t, other, &message.DeleteTopics{})...)
+		return message.Problem{}
+	}
 	if p := t.checkTopicName(name); p.Code != message.OK || name == former {
 		return p
 	}
@@ -124,6 +130,9 @@ func (u undeletion) settings(own image.Overrides) (image.Overrides, message.Prob
 		if !slices.Contains(undeleteSettings, c.Name) {
 			return nil, refuse(message.InvalidConfig, "An undelete can only set %s: change %s afterwards.",
 				strings.Join(undeleteSettings, ", "), c.Name)
+		}
+		if c.Name == protocol.RetentionPausedUntil && *c.Value != "" {
+			c.Value = new(setting.LaterPause(own[c.Name], *c.Value))
 		}
 		next = next.With(c.Name, c.Value)
 	}

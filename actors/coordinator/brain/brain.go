@@ -55,6 +55,12 @@ type HeartbeatHolder interface {
 	message.InspectableGroups
 }
 
+// CreationFollower is a state machine that treats new topics differently from those that grow.
+type CreationFollower interface {
+	// TopicsCreated follows the TopicsChanged that has these topics among the grown ones.
+	TopicsCreated(now time.Time, names []string) Effects
+}
+
 // Limited is a state machine whose size counts towards a limit of the node.
 type Limited interface {
 	// Bytes estimates the memory of the state.

@@ -61,6 +61,12 @@ func (g *Groups) TopicsChanged(now time.Time, gone, grown []string) Effects {
 	}
 	changed := setOf(slices.Concat(gone, grown))
 	for _, o := range g.sorted() {
+		g.fenceOutdated(now, o)
+		for _, name := range grown {
+			if len(o.offsets[name]) > 0 && g.keepsStarts() {
+				g.offsets.followGrowth(now, o, name)
+			}
+		}
 		if o.consumerGroup != nil {
 			g.reassignIfChanged(now, o, changed)
 		}

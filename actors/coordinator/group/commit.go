@@ -12,6 +12,7 @@ import (
 // commitOffsets is S70-S72.
 func (g *Groups) commitOffsets(now time.Time, m *message.CommitOffsets) *message.OffsetsCommitted {
 	o := g.byName[m.Group]
+	g.fenceOutdated(now, o)
 	if o != nil && o.consumerGroup != nil {
 		return g.commitConsumerOffsets(now, o, m)
 	}
@@ -22,7 +23,7 @@ func (g *Groups) commitOffsets(now time.Time, m *message.CommitOffsets) *message
 	if is != nil {
 		g.renewSession(now, o, is)
 	}
-	return g.offsets.storeOffsets(now, m, func(*message.CommittedOffset) bool { return false })
+	return g.offsets.storeOffsets(now, m, nil)
 }
 
 // commitConsumerOffsets is commitOffsets for a group by KIP-848.
@@ -31,7 +32,7 @@ func (g *Groups) commitConsumerOffsets(now time.Time, o *Group, m *message.Commi
 	if code != message.OK {
 		return &message.OffsetsCommitted{Code: code}
 	}
-	return g.offsets.storeOffsets(now, m, func(at *message.CommittedOffset) bool { return c.isStaleCommit(m, at) })
+	return g.offsets.storeOffsets(now, m, c)
 }
 
 func (g *Groups) validateCommit(o *Group, m *message.CommitOffsets) (*member, message.Code) {
@@ -62,6 +63,7 @@ func (g *Groups) validateCommit(o *Group, m *message.CommitOffsets) (*member, me
 
 // commitTxnOffsets is S96. The reply follows later if the transaction has to be verified first.
 func (g *Groups) commitTxnOffsets(now time.Time, from Caller, m *message.CommitTxnOffsets, verified bool) {
+	g.fenceOutdated(now, g.byName[m.Group])
 	if code := g.validateTxnCommit(now, m); code != message.OK {
 		g.reply(from, &message.OffsetsCommitted{Code: code})
 		return

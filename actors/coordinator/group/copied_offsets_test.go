@@ -86,7 +86,7 @@ func TestOnlyTheMirrorsCommitsCountAsCopies(t *testing.T) {
 		t.Helper()
 		w.pass(2 * bounds.RetentionCheckInterval)
 		w.failOver()
-		fetched := w.groups.offsets.fetchOffsets(&message.FetchOffsets{Group: "g", All: true, OnlyCopies: true})
+		fetched := answer[*message.OffsetsFetched](w.harness, &message.FetchOffsets{Group: "g", All: true, OnlyCopies: true})
 		if got := fetched.Topics[0].Offsets[0].Offset; got != want {
 			t.Errorf("the copied offset is %d, want %d", got, want)
 		}

@@ -82,6 +82,9 @@ func (g *Groups) applyRetention(now time.Time) {
 			g.removeGroup(now, o)
 		}
 	}
+	if g.offsets.ranges.unanswered == 0 {
+		g.offsets.ranges = logRanges{}
+	}
 }
 
 func (g *Groups) timerFired(now time.Time, a timer) {

@@ -13,7 +13,8 @@
 // Groups by KIP-848 have members of another type (consumer.go, reconcile.go), to which the
 // coordinator assigns partitions (assign.go). A group has one type at a time and may change it
 // (change_type.go, upgrade.go). Groups checks who may commit (commit.go), and committedOffsets
-// keeps the offsets (offsets.go), also those of open transactions (txn.go).
+// keeps the offsets (offsets.go), also those of open transactions (txn.go), and where the group has
+// begun in partitions without a commit (starts.go).
 // The members of share groups and streams groups are kept by other packages (delegate.go).
 //
 // The rules are Kafka's (S53-S84 and S96 in docs/design/protocol.md, GroupMetadataManager and
@@ -57,7 +58,11 @@ type Settings struct {
 	Retention time.Duration
 	// RetentionCheckInterval is the time between two searches for expired offsets.
 	RetentionCheckInterval time.Duration
-	Consumer               ConsumerSettings
+	// KeepsOverdue reports whether offsets may outlast Retention for their records; nil: never.
+	KeepsOverdue func() bool
+	// KeepsStarts is set if groups remember where they have begun, and in which topic.
+	KeepsStarts bool
+	Consumer    ConsumerSettings
 }
 
 // environment is what a coordinator knows of itself and of the cluster.
@@ -99,8 +104,9 @@ func New(s Settings, c ClusterMetadata, at brain.Env) *Groups {
 }
 
 var (
-	_ brain.StateMachine    = (*Groups)(nil)
-	_ brain.HeartbeatHolder = (*Groups)(nil)
+	_ brain.StateMachine     = (*Groups)(nil)
+	_ brain.HeartbeatHolder  = (*Groups)(nil)
+	_ brain.CreationFollower = (*Groups)(nil)
 )
 
 // Count is the number of groups.
@@ -130,7 +136,9 @@ func (g *Groups) Decide(now time.Time, from Caller, ask any) (out Effects, ok bo
 	case *message.WriteTxnMarker:
 		g.offsets.writeTxnMarker(from, m)
 	case *message.FetchOffsets:
-		g.offsets.checkAndFetchOffsets(from, m)
+		g.offsets.checkAndFetchOffsets(&heldFetch{from: from, request: m})
+	case *message.GroupStarted:
+		g.offsets.storeFirstFetches(now, m)
 	case *message.DeleteOffsets:
 		g.reply(from, g.offsets.deleteOffsets(m))
 	case *message.DeleteGroups:
@@ -165,6 +173,12 @@ func (g *Groups) HandleAnswer(now time.Time, ref, answer any) Effects {
 		}
 	case offsetCheck:
 		g.offsets.epochStartFound(ref, answer)
+	case firstFetchWatch:
+		g.offsets.continueFetch(ref.fetch)
+	case rangeAsk:
+		if g.offsets.rangeAnswered(ref, answer) {
+			g.applyRetention(now)
+		}
 	}
 	return g.takeEffects(now)
 }

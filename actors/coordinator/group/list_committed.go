@@ -65,6 +65,9 @@ func useOf(o *Group) groupUse {
 	u := groupUse{group: o}
 	for _, partitions := range o.offsets {
 		for _, is := range partitions {
+			if is.start != noStart {
+				continue
+			}
 			u.last = max(u.last, is.commitTime)
 			u.span = max(u.span, min(is.commitTime-is.moves.first, activeSpan.Milliseconds()))
 		}

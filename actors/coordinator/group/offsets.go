@@ -20,19 +20,26 @@ type committedOffsets struct {
 	keepsDeleted bool
 	// lastCommit numbers offset commits, so that the later of two wins.
 	lastCommit int64
+	// ranges are those of logs in which offsets are overdue.
+	ranges logRanges
 }
 
-// offset is a committed offset.
+// offset is a committed offset, or a start.
 type offset struct {
 	offset      int64
 	leaderEpoch int32 // -1: not known
-	metadata    string
-	topicID     message.TopicID // zero: not known
-	commitTime  int64           // milliseconds
-	expireTime  int64           // milliseconds; 0: the general retention applies; see copiedExpiry
-	order       int64           // position among all commits: the later of two wins
+	// partitions is how many partitions the topic had for the group; 0: not known.
+	partitions int32
+	metadata   string
+	topicID    message.TopicID // zero: not known
+	commitTime int64           // milliseconds
+	expireTime int64           // milliseconds; 0: the general retention applies; see copiedExpiry
+	order      int64           // position among all commits: the later of two wins
 	// storesID is set if the record has topicID, as it must where deleted topics are kept.
 	storesID bool
+	start    startKind
+	// tenure is that of the member whose first fetch the offset is. It is not stored.
+	tenure int32
 	// checkedEpoch is the last unclean election after which the offset was compared with the log. It
 	// is not stored.
 	checkedEpoch int32
@@ -40,10 +47,10 @@ type offset struct {
 	moves moveHistory
 }
 
-// storeOffsets stores the offsets of a commit that is allowed, except those for which stale returns
-// true.
+// storeOffsets stores the offsets of a commit that is allowed. by is nil unless a member by KIP-848
+// commits.
 func (k *committedOffsets) storeOffsets(
-	now time.Time, m *message.CommitOffsets, stale func(*message.CommittedOffset) bool,
+	now time.Time, m *message.CommitOffsets, by *consumerMember,
 ) *message.OffsetsCommitted {
 	if commitSize(m) > k.settings.BatchBytesMax {
 		return &message.OffsetsCommitted{Code: message.InvalidCommitOffsetSize}
@@ -55,15 +62,15 @@ func (k *committedOffsets) storeOffsets(
 			answer.Codes[i] = message.OffsetMetadataTooLarge
 			continue
 		}
-		if hasLostName(k.image, &c) {
+		if hasLostName(k.image, &c) || k.commitsReplaced(by, &c) {
 			answer.Codes[i] = message.UnknownTopicOrPartition
 			continue
 		}
-		if stale(&m.Offsets[i]) || m.Expected != nil && m.Expected[i] != o.committedOffset(c.Topic, c.Partition) {
+		if by.isStaleCommit(m, &c) || m.Expected != nil && m.Expected[i] != o.committedOffset(c.Topic, c.Partition) {
 			answer.Codes[i] = message.StaleMemberEpoch
 			continue
 		}
-		is := k.newOffset(now, &m.Offsets[i])
+		is := k.newOffset(now, m.Group, &m.Offsets[i])
 		if m.Retention > 0 {
 			is.expireTime = is.commitTime + m.Retention.Milliseconds()
 		}
@@ -78,17 +85,18 @@ func (k *committedOffsets) storeOffsets(
 
 // committedOffset returns -1 if the group has none, or a negative one.
 func (o *Group) committedOffset(topic string, partition int32) int64 {
-	if is, ok := o.offsets[topic][partition]; ok {
+	if is, ok := o.offsets[topic][partition]; ok && is.start == noStart {
 		return max(is.offset, -1)
 	}
 	return -1
 }
 
 // newOffset returns what is stored of a committed offset.
-func (k *committedOffsets) newOffset(now time.Time, c *message.CommittedOffset) offset {
+func (k *committedOffsets) newOffset(now time.Time, group string, c *message.CommittedOffset) offset {
 	k.lastCommit++
 	return offset{offset: c.Offset, leaderEpoch: c.LeaderEpoch, metadata: c.Metadata, topicID: c.TopicID,
-		storesID: k.keepsDeleted, commitTime: now.UnixMilli(), order: k.lastCommit}
+		storesID: k.keepsDeleted || k.keepsStarts(), partitions: k.knownPartitions(group, c),
+		commitTime: now.UnixMilli(), order: k.lastCommit}
 }
 
 // commitSize is about how many bytes a commit takes in the log.
@@ -115,7 +123,7 @@ func (o *Group) setOffset(topic string, partition int32, is offset) {
 	}
 	o.grow(len(is.metadata) - len(was.metadata))
 	is.moves = was.moves
-	if !existed || was.offset != is.offset {
+	if is.start == noStart && (!existed || was.start != noStart || was.offset != is.offset) {
 		is.moves.add(is.commitTime, o.presentSince())
 	}
 	of[partition] = is
@@ -153,18 +161,17 @@ func (o *Group) offsetPartitions(topic string) []int32 {
 	return all
 }
 
-// fetchOffsets is S73. The offset is -1 where none is committed, whatever the reason.
-func (k *committedOffsets) fetchOffsets(m *message.FetchOffsets) *message.OffsetsFetched {
-	o, wanted := k.byName[m.Group], m.Topics
-	if o == nil {
-		o = &Group{}
-	}
+// fetchOffsets is S73. The offset is -1 where the reader sees none, whatever the reason.
+func (r *offsetReader) fetchOffsets() *message.OffsetsFetched {
+	o, m, wanted := r.group, r.request, r.request.Topics
 	if code := o.validateFetch(m); code != message.OK {
 		return &message.OffsetsFetched{Code: code}
 	}
 	if m.All {
 		for _, name := range o.visibleTopics() {
-			wanted = append(wanted, message.TopicPartitions{Topic: name, Partitions: o.offsetPartitions(name)})
+			isStart := func(p int32) bool { return o.offsets[name][p].start != noStart }
+			committed := slices.DeleteFunc(o.offsetPartitions(name), isStart)
+			wanted = append(wanted, message.TopicPartitions{Topic: name, Partitions: committed})
 		}
 	}
 	answer := &message.OffsetsFetched{Topics: make([]message.FetchedTopic, len(wanted))}
@@ -173,7 +180,12 @@ func (k *committedOffsets) fetchOffsets(m *message.FetchOffsets) *message.Offset
 		for j, p := range t.Partitions {
 			f := message.FetchedOffset{Partition: p, Offset: -1, LeaderEpoch: -1}
 			is, ok := o.offsets[t.Topic][p]
-			if m.RequireStable && k.txns.unstable[groupPartition{m.Group, t.Topic, p}] > 0 {
+			if !ok {
+				is = offset{leaderEpoch: -1}
+				ok = r.ownsYoung(t.Topic, p)
+			}
+			ok = ok && r.sees(t.Topic, p, &is)
+			if m.RequireStable && r.txns.unstable[groupPartition{m.Group, t.Topic, p}] > 0 {
 				f.Code = message.UnstableOffsetCommit
 			} else if ok && !protocol.IsAlias(t.Topic) && (!m.OnlyCopies || is.expireTime == copiedExpiry) {
 				f.Offset = is.offset
@@ -234,49 +246,4 @@ func (k *committedOffsets) dropOffset(o *Group, topic string, partition int32) {
 	o.removeOffset(topic, partition)
 	k.txns.removePartition(groupPartition{o.name, topic, partition})
 	k.addRecord(offsetRecord(o.name, topic, partition, nil))
-}
-
-// expireOffsets deletes a group's offsets after their retention (S75, KIP-211).
-func (k *committedOffsets) expireOffsets(now time.Time, o *Group) {
-	for _, topic := range o.visibleTopics() {
-		for _, p := range o.offsetPartitions(topic) {
-			if k.txns.unstable[groupPartition{o.name, topic, p}] > 0 {
-				continue
-			}
-			k.updateCopyMark(now, o, topic, p)
-			if !k.offsetExpiry(o, topic, o.offsets[topic][p]).After(now) {
-				k.dropOffset(o, topic, p)
-			}
-		}
-	}
-}
-
-// offsetExpiry is when an offset expires. While it is in use that is in a far future.
-func (k *committedOffsets) offsetExpiry(o *Group, topic string, is offset) time.Time {
-	from := time.UnixMilli(is.commitTime)
-	switch {
-	case o.hasMemberEpochs() && o.subscribes(topic), o.isOfRedrive():
-		return from.Add(1 << 62)
-	case o.hasMemberEpochs() && o.stateSince.After(from):
-		from = o.stateSince
-	case o.hasMemberEpochs(), o.protocolType == "":
-	case o.state == empty && o.stateSince.After(from):
-		from = o.stateSince
-	case o.state == empty:
-	case o.protocolType != consumerProtocol, o.state != stable, o.subscribes(topic):
-		return from.Add(1 << 62)
-	}
-	if promoted := is.expireTime - copiedExpiry; promoted > 0 {
-		return time.UnixMilli(max(from.UnixMilli(), promoted)).Add(k.settings.Retention)
-	}
-	if is.expireTime != 0 {
-		return time.UnixMilli(is.expireTime)
-	}
-	return from.Add(k.settings.Retention)
-}
-
-// isOfRedrive reports whether the offsets record which dead letters were redriven. They end only
-// with their topic, because the letters would otherwise be redriven again.
-func (o *Group) isOfRedrive() bool {
-	return !o.hasMemberEpochs() && protocol.IsRedriveGroup(o.name, o.protocolType)
 }

@@ -138,12 +138,15 @@ func (g *Groups) progress(now time.Time, o *Group) *protocol.GroupProgress {
 		}
 	}
 	for topic, partitions := range o.offsets {
-		if protocol.IsAlias(topic) {
+		if protocol.IsAlias(topic) || !o.hasCommitsIn(topic) {
 			continue
 		}
 		p.Offsets[topic] = make(map[int32]protocol.OffsetProgress, len(partitions))
 		isUnsubscribed := o.presentSince() >= 0 && (o.consumerGroup != nil || o.protocolType == consumerProtocol) && !o.subscribes(topic)
 		for index, is := range partitions {
+			if is.start != noStart {
+				continue
+			}
 			one := is.moves.progress(now)
 			one.Unsubscribed = isUnsubscribed
 			p.Offsets[topic][index] = one

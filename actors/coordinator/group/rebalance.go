@@ -96,6 +96,7 @@ func (g *Groups) becomeEmpty(now time.Time, o *Group) {
 	o.setState(empty, now)
 	o.leader = ""
 	o.protocol = ""
+	o.assigned = nil
 	g.addRecord(o.metadataRecord())
 }
 
@@ -103,6 +104,7 @@ func (g *Groups) becomeEmpty(now time.Time, o *Group) {
 // receives it.
 func (g *Groups) syncGroup(now time.Time, from Caller, m *message.SyncGroup) {
 	o := g.byName[m.Group]
+	g.fenceOutdated(now, o)
 	if o != nil && o.consumerGroup != nil {
 		g.reply(from, g.syncConsumerGroup(now, o, m))
 		return
@@ -172,6 +174,7 @@ func (g *Groups) storeAssignment(now time.Time, o *Group, assignments []message.
 	}
 	o.setState(stable, now)
 	g.addRecord(r)
+	g.noteAssignedTopics(o)
 	for _, m := range o.members {
 		if m.syncCaller != 0 {
 			g.reply(m.syncCaller, o.syncResponse(m))

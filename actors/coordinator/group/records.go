@@ -29,6 +29,8 @@ const (
 	topicIDValueVersion = 4
 	// expiresTag has the time of expiry in version 4, which has no field for it.
 	expiresTag = 10_000
+	// startTag has the startKind of a record that is no commit, and partitionsTag offset.partitions.
+	startTag, partitionsTag = 10_001, 10_002
 )
 
 // recordVersion is the version for the offset's value.
@@ -50,6 +52,12 @@ func offsetRecord(group, topic string, partition int32, is *offset) Record {
 		value.TopicID = is.topicID
 		if is.storesID && is.expireTime != 0 {
 			value.UnknownTags.Set(expiresTag, binary.BigEndian.AppendUint64(nil, uint64(is.expireTime)))
+		}
+		if is.start != noStart {
+			value.UnknownTags.Set(startTag, []byte{byte(is.start)})
+		}
+		if is.partitions > 0 {
+			value.UnknownTags.Set(partitionsTag, binary.BigEndian.AppendUint32(nil, uint32(is.partitions)))
 		}
 		r.Value = protocol.Append(nil, &value)
 	}
@@ -128,6 +136,12 @@ func (k *committedOffsets) replayOffset(now time.Time, r Record) error {
 	is.storesID = v.Version >= topicIDValueVersion
 	if expires, _ := protocol.Field(&v.UnknownTags, expiresTag); len(expires) == 8 {
 		is.expireTime = int64(binary.BigEndian.Uint64(expires))
+	}
+	if kind, _ := protocol.Field(&v.UnknownTags, startTag); len(kind) == 1 {
+		is.start = startKind(kind[0])
+	}
+	if count, _ := protocol.Field(&v.UnknownTags, partitionsTag); len(count) == 4 {
+		is.partitions = int32(binary.BigEndian.Uint32(count))
 	}
 	switch {
 	case r.Txn == nil:
@@ -208,6 +222,7 @@ func (g *Groups) Loaded(now time.Time) Effects {
 		if o.delegate != nil {
 			g.runDelegate(now, o, o.delegate.Loaded)
 		}
+		g.loadStarts(now, o)
 		o.notePresence(now)
 	}
 	return g.takeEffects(now)

@@ -139,7 +139,8 @@ func (k *committedOffsets) copyStray(now time.Time, s strayOffset, topic string)
 	k.addRecord(record)
 }
 
-// visibleTopics returns offsetTopics without the deleted topics.
+// visibleTopics returns the topics with commits, without the deleted ones.
 func (o *Group) visibleTopics() []string {
-	return slices.DeleteFunc(o.offsetTopics(), protocol.IsAlias)
+	isHidden := func(name string) bool { return protocol.IsAlias(name) || !o.hasCommitsIn(name) }
+	return slices.DeleteFunc(o.offsetTopics(), isHidden)
 }

@@ -113,7 +113,8 @@ func TestOffsetsFollowTheirTopics(t *testing.T) {
 		for number := range int64(10 + seed/60) {
 			r.step(number)
 			got, want := map[string]int64{}, map[string]int64{}
-			for _, topic := range r.groups.offsets.fetchOffsets(&message.FetchOffsets{Group: "g", All: true}).Topics {
+			fetched := answer[*message.OffsetsFetched](r.harness, &message.FetchOffsets{Group: "g", All: true})
+			for _, topic := range fetched.Topics {
 				got[topic.Topic] = topic.Offsets[0].Offset
 			}
 			for id, at := range r.committed {

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -16,13 +17,15 @@ import (
 
 const findEpochStartTimeout = 3 * time.Second
 
-// heldFetch is a FetchOffsets that waits for partitions.
+// heldFetch is a FetchOffsets that may wait for partitions and their leaders.
 type heldFetch struct {
 	from    Caller
 	request *message.FetchOffsets
-	// unanswered counts its offsetChecks without an answer.
+	// unanswered counts its offsetChecks and watches without an answer.
 	unanswered int
 	failed     bool
+	// isWatched is set once the watches for first fetches were asked for.
+	isWatched bool
 }
 
 // offsetCheck is the comparison of one offset with its log.
@@ -36,8 +39,14 @@ type offsetCheck struct {
 }
 
 // checkAndFetchOffsets answers a FetchOffsets once its offsets are compared with their logs.
-func (k *committedOffsets) checkAndFetchOffsets(from Caller, m *message.FetchOffsets) {
-	answer, fetch := k.fetchOffsets(m), &heldFetch{from: from, request: m}
+func (k *committedOffsets) checkAndFetchOffsets(fetch *heldFetch) {
+	m := fetch.request
+	reader := offsetReader{committedOffsets: k, group: cmp.Or(k.byName[m.Group], &Group{}), request: m}
+	answer := reader.fetchOffsets()
+	if !fetch.isWatched {
+		fetch.isWatched = true
+		reader.watchFirstFetches(fetch, answer)
+	}
 	for _, t := range answer.Topics {
 		for _, f := range t.Offsets {
 			if f.Offset > 0 {
@@ -46,7 +55,7 @@ func (k *committedOffsets) checkAndFetchOffsets(from Caller, m *message.FetchOff
 		}
 	}
 	if fetch.unanswered == 0 {
-		k.reply(from, answer)
+		k.reply(fetch.from, answer)
 	}
 }
 
@@ -79,13 +88,18 @@ func (k *committedOffsets) epochStartFound(check offsetCheck, answer any) {
 	} else {
 		fetch.failed = true
 	}
+	k.continueFetch(fetch)
+}
+
+// continueFetch counts an answer for which a fetch has waited.
+func (k *committedOffsets) continueFetch(fetch *heldFetch) {
 	fetch.unanswered--
 	switch {
 	case fetch.unanswered > 0:
 	case fetch.failed:
 		k.reply(fetch.from, &message.OffsetsFetched{Code: message.CoordinatorLoadInProgress})
 	default:
-		k.checkAndFetchOffsets(fetch.from, fetch.request)
+		k.checkAndFetchOffsets(fetch)
 	}
 }
 

@@ -31,6 +31,10 @@ type Group struct {
 	rebalance    rebalance
 	// offsets are the committed offsets by topic and partition.
 	offsets map[string]map[int32]offset
+	// assigned are the topics of the classic members' assignment. assignedCheck is the index of the
+	// metadata with which they were last compared.
+	assigned      []assignedTopic
+	assignedCheck int64
 	// consumerGroup is nil for a classic group. Otherwise there are no classic members.
 	consumerGroup *consumerGroup
 	// delegate has the members of a share group or a streams group. It is nil for other types.

@@ -158,11 +158,11 @@ func (k *committedOffsets) storeTxnOffsets(
 			answer.Codes[i] = message.OffsetMetadataTooLarge
 			continue
 		}
-		if hasLostName(k.image, &c) {
+		if hasLostName(k.image, &c) || k.commitsReplaced(k.byName[m.Group].consumerMember(m.Member), &c) {
 			answer.Codes[i] = message.UnknownTopicOrPartition
 			continue
 		}
-		is := k.newOffset(now, &c)
+		is := k.newOffset(now, m.Group, &c)
 		k.txns.add(by, pendingOffset{groupPartition{m.Group, c.Topic, c.Partition}, is})
 		k.addRecord(offsetRecord(m.Group, c.Topic, c.Partition, &is))
 	}

@@ -125,7 +125,7 @@ func isSecurity(name string) bool {
 // OfListener returns the value of a setting for a listener, and the name under which it is set.
 func (l Layers) OfListener(listener, name string) (value, as string) {
 	own := ForListener(listener, name)
-	if l.isSet(own) {
+	if l.IsSet(own) {
 		return l.Text(own), own
 	}
 	return l.Text(name), name
@@ -134,13 +134,14 @@ func (l Layers) OfListener(listener, name string) (value, as string) {
 // OfMechanism is OfListener for a SASL mechanism of the listener.
 func (l Layers) OfMechanism(listener, mechanism, name string) (value, as string) {
 	own := ForListener(listener, strings.ToLower(mechanism)+"."+name)
-	if l.isSet(own) {
+	if l.IsSet(own) {
 		return l.Text(own), own
 	}
 	return l.OfListener(listener, name)
 }
 
-func (l Layers) isSet(name string) bool {
+// IsSet reports whether an operator has given a broker setting a value.
+func (l Layers) IsSet(name string) bool {
 	for _, layer := range [...]Source{FromBroker, FromAllBrokers, FromStaticConfig} {
 		if _, ok := l.get(layer, name); ok {
 			return true

@@ -21,6 +21,14 @@ func (t *Topic) RetentionPauseEnd() time.Time {
 	return time.UnixMilli(t.RetentionPausedUntil)
 }
 
+// LaterPause returns the later of two values of retention.paused.until.
+func LaterPause(a, b string) string {
+	if timeMillis(a) > timeMillis(b) {
+		return a
+	}
+	return b
+}
+
 // timeMillis returns 0 for an empty value.
 func timeMillis(value string) int64 {
 	if value == "" {

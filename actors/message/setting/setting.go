@@ -181,7 +181,7 @@ func init() {
 	register(OfMetrics, metricsSettings)
 	register(OfBroker, brokerBalance)
 	register(OfBroker, brokerRacks)
-	register(OfBroker, brokerBackup, brokerDeleted)
+	register(OfBroker, brokerBackup, brokerDeleted, brokerSafeguards)
 	register(OfBroker, brokerTopicLimits)
 	register(OfTopic, topicGrowth)
 }

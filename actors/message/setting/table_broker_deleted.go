@@ -4,7 +4,6 @@ package setting
 const (
 	DeletedTopicRetention  = "deleted.topic.retention.ms"
 	DeletedTopicPartitions = "deleted.topic.max.partitions"
-	DeletedTopicAutoCreate = "deleted.topic.auto.create.enable"
 )
 
 var brokerDeleted = []Setting{
@@ -15,7 +14,4 @@ var brokerDeleted = []Setting{
 		TroupeOnly: true,
 		Doc: "Most partitions that deleted topics may have together. Beyond that, tiny and short-lived " +
 			"ones are purged first, then the oldest, but never those of the latest request."},
-	{Name: DeletedTopicAutoCreate, Type: Boolean, Default: "false", Dynamic: ClusterWide, TroupeOnly: true,
-		Doc: "Whether a client may automatically create a topic in place of a deleted one that had settings or " +
-			"another number of partitions, while that can be undeleted."},
 }

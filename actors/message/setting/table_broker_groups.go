@@ -100,7 +100,8 @@ var brokerGroups = []Setting{
 	{Name: "group.streams.assignment.interval.ms", Type: Int, Default: "1000", Min: 0, MinSet: true, Dynamic: ClusterWide, NoEffect: true,
 		Doc: "Minimum time between two assignments of a streams group."},
 	{Name: "offsets.retention.minutes", Type: Int, Default: "10080", Min: 1, MinSet: true,
-		Doc: "Time that a group's committed offsets are kept after its last member has left."},
+		Doc: "Time that a group's committed offsets are kept after its last member has left. Unless it is set, " +
+			"they also stay while their topic has the records that they point to."},
 	{Name: "offsets.retention.check.interval.ms", Type: Long, Default: "600000", Min: 1, MinSet: true,
 		Doc: "Interval at which expired offsets are removed."},
 	{Name: "offset.metadata.max.bytes", Type: Int, Default: "4096",

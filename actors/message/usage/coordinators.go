@@ -54,6 +54,13 @@ func (l *Coordinators) Admit(c *Client, name string, now time.Time) Verdict {
 	return Verdict{}
 }
 
+// HasRoom reports whether the state is below half of the limit.
+func (l *Coordinators) HasRoom() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.size.Bytes < l.limit.Bytes/2
+}
+
 // Excess returns the fraction of the state that is beyond a count, or beyond an eighth of the
 // limit.
 func (l *Coordinators) Excess(count int) float64 {

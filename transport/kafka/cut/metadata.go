@@ -8,7 +8,6 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
-	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/backup"
 )
 
@@ -59,9 +58,6 @@ func MetadataOf(img *image.Image, layers setting.Layers) *Metadata {
 }
 
 func (m *Metadata) addTopic(t *image.Topic, own image.Overrides, layers setting.Layers) {
-	if _, has := own[protocol.RetentionPausedUntil]; has { // each restore sets its own
-		own = own.With(protocol.RetentionPausedUntil, nil)
-	}
 	topic := Topic{Name: t.Name, ID: t.ID, Configs: own, Compacted: setting.TopicFrom(own, layers).CleanupCompact, Mirrored: t.IsMirrored()}
 	if t.HasOtherID() {
 		topic.OtherID = t.PublicID()

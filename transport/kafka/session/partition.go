@@ -40,6 +40,8 @@ type Result struct {
 	// watermark may be lower.
 	AckedEnd int64
 	Slice    logview.Slice
+	// Unchecked is the slice's view while its checksums have yet to be checked.
+	Unchecked logview.View
 	// Aborted has the aborted transactions with batches in the slice, for read_committed.
 	Aborted  []logview.AbortedTxn
 	Opening  bool // the partition has no view yet
@@ -66,6 +68,8 @@ type Partition struct {
 	FetchNumber uint64 // the fetch that has found Result
 	EmptyReads  int    // reads in a row that found nothing
 	Skipped     SkippedRange
+	// HasBegun is set once a fetch has had a valid offset.
+	HasBegun bool
 
 	sent       sentOffsets
 	lastFull   int

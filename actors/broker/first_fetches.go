@@ -1,0 +1,116 @@
+package broker
+
+import (
+	"math"
+	"time"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+)
+
+const (
+	// firstFetchWait is how long after its assignment a member's first fetch is recognized.
+	firstFetchWait = time.Minute
+	// fetchWatchBytes is about what a watch takes, without the name of its group.
+	fetchWatchBytes = 256
+	// fetchWatchesBytesMax bounds all watches, and watchesPerReaderMax those that one fetch visits.
+	fetchWatchesBytesMax = 8 << 20
+	watchesPerReaderMax  = 256
+)
+
+// firstFetches reports to coordinators where the members of their groups begin to read.
+//
+// Several consumers can share a host and a client ID, and a reconnect looks like a first fetch. So
+// a watch reports each offset that is lower than those before: a group may repeat records, but it
+// does not skip any.
+type firstFetches struct {
+	// all are in the order of their ends, and so are those of a reader.
+	all      []*fetchWatch
+	byReader map[partitionReader][]*fetchWatch
+	bytes    int
+}
+
+// partitionReader is a client of a partition. Under another leader epoch, the client may have read
+// elsewhere before.
+type partitionReader struct {
+	client      message.ClientKey
+	partition   message.PartitionID
+	leaderEpoch int32
+}
+
+// watchingGroup is a group at its coordinator.
+type watchingGroup struct {
+	coordinator message.Address
+	name        string
+}
+
+type fetchWatch struct {
+	reader partitionReader
+	group  *watchingGroup
+	tenure int32
+	lowest int64
+	end    time.Time
+}
+
+// watch begins the watches for a member. Beyond the limits, the member gets none.
+func (f *firstFetches) watch(c stage.Context, m *message.WatchFirstFetches) {
+	f.expire(c.Now())
+	if f.byReader == nil {
+		f.byReader = map[partitionReader][]*fetchWatch{}
+	}
+	group := &watchingGroup{c.Caller().Address, m.Group}
+	for _, p := range m.Partitions {
+		reader := partitionReader{m.Client, p.Partition, p.LeaderEpoch}
+		if f.bytes >= fetchWatchesBytesMax || len(f.byReader[reader]) >= watchesPerReaderMax {
+			continue
+		}
+		w := &fetchWatch{reader, group, p.Tenure, math.MaxInt64, c.Now().Add(firstFetchWait)}
+		f.all = append(f.all, w)
+		f.byReader[reader] = append(f.byReader[reader], w)
+		f.bytes += fetchWatchBytes + len(m.Group)
+	}
+	c.Answer(c.Caller(), &message.FirstFetchesWatched{})
+}
+
+// report passes a connection's first fetches to the groups that watch them.
+func (f *firstFetches) report(c stage.Context, m *message.FirstFetches) {
+	f.expire(c.Now())
+	if len(f.all) == 0 {
+		return
+	}
+	var groups []*watchingGroup
+	started := map[*watchingGroup][]message.ReadPosition{}
+	for _, p := range m.Positions {
+		for _, w := range f.byReader[partitionReader{m.Client, p.Partition, p.LeaderEpoch}] {
+			if p.Offset >= w.lowest {
+				continue
+			}
+			if started[w.group] == nil {
+				groups = append(groups, w.group)
+			}
+			w.lowest = p.Offset
+			p.Tenure = w.tenure
+			started[w.group] = append(started[w.group], p)
+		}
+	}
+	for _, g := range groups {
+		c.Send(g.coordinator, &message.GroupStarted{Group: g.name, Positions: started[g]})
+	}
+}
+
+// expire ends the watches whose time is over.
+func (f *firstFetches) expire(now time.Time) {
+	for len(f.all) > 0 && !now.Before(f.all[0].end) {
+		w := f.all[0]
+		f.all[0] = nil
+		f.all = f.all[1:]
+		f.bytes -= fetchWatchBytes + len(w.group.name)
+		f.byReader[w.reader] = f.byReader[w.reader][1:]
+		if len(f.byReader[w.reader]) == 0 {
+			delete(f.byReader, w.reader)
+		}
+	}
+	if len(f.all) == 0 {
+		*f = firstFetches{}
+	}
+}
