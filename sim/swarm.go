@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -253,7 +254,8 @@ func (s swarm) addBacklog(r *rand.Rand) {
 		Fault{Kind: Slow, Node: leader, AtMillis: at + alone, ForMillis: 1200, Amount: pickInt(r, 50, 100)})
 }
 
-// addUndelete keeps deleted topics, also those that other clients delete, and adds an undeleter.
+// addUndelete keeps deleted topics, also those that other clients delete, and adds an undeleter
+// and a latecomer.
 func (s swarm) addUndelete(r *rand.Rand) {
 	s.Broker[setting.DeletedTopicRetention] = fmt.Sprint(workload.DeletedRetention.Milliseconds())
 	c := workload.Spec{Name: "undeleter", Kind: workload.Undeleter, Group: "undo", Copies: s.replicas(),
@@ -267,6 +269,12 @@ func (s swarm) addUndelete(r *rand.Rand) {
 		c.FullDisks = c.FullDisks || s.Lasting.Kind == Full || s.Lasting.Kind == AllFull
 	}
 	s.Clients = append(s.Clients, c)
+	if s.Lasting == nil && !s.mix.Has(WithMigration) { // starts need the newest feature level
+		s.Broker["group.min.session.timeout.ms"] = "100"
+		s.Broker["group.initial.rebalance.delay.ms"] = cmp.Or(s.Broker["group.initial.rebalance.delay.ms"], "0")
+		s.Clients = append(s.Clients, workload.Spec{Name: "latecomer", Kind: workload.Latecomer, Group: "late",
+			Copies: s.replicas(), PaceMillis: 200, PatienceMillis: 2000, FullDisks: c.FullDisks})
+	}
 }
 
 // drawMigration founds the cluster below the floor. Queues of level 4 have other rules for their

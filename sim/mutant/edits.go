@@ -157,6 +157,12 @@ case planted.Is("duplicate-early"):
 case planted.Is("duplicate-renumbered"):
 	v.Base = p.log.End()
 `},
+	{"actors/coordinator/group/starts.go", `if is.partitions > 0 {`,
+		`if is.partitions > 0 && !planted.Is("young-partition-skipped") {`},
+	{"actors/coordinator/group/replaced.go", `if len(readers) == 0 {`,
+		`if len(readers) == 0 || planted.Is("old-position-committed") {`},
+	{"actors/partition/append.go", `case p.replica.CommitsLeaderAck(acks):`,
+		`case p.replica.CommitsLeaderAck(acks) && !planted.Is("leader-ack-uncommitted"):`},
 	{"actors/partition/commit.go", `case !p.replica.Leads():`, `
 case !p.replica.Leads() && planted.Is("deposed-acks"):
 	p.answerUpTo(c, &p.acksAll, out.Durable, message.OK)

@@ -35,7 +35,10 @@ func (c *classicGroupCopier) groupCoordinator() *connection {
 	return c.connectionTo(c.coordinators[c.spec.Group])
 }
 
-func (c *classicGroupCopier) join() {
+func (c *classicGroupCopier) join() { c.joinWith(c.sync) }
+
+// joinWith joins the group, and then calls sync.
+func (c *classicGroupCopier) joinWith(sync func(*kmsg.JoinGroupResponse)) {
 	req := kmsg.NewPtrJoinGroupRequest()
 	req.Version = 5
 	req.Group = c.spec.Group
@@ -49,10 +52,10 @@ func (c *classicGroupCopier) join() {
 		case message.OK:
 			c.member = r.MemberID
 			c.generation = r.Generation
-			c.sync(r)
+			sync(r)
 		case message.MemberIDRequired:
 			c.member = r.MemberID
-			c.join()
+			c.joinWith(sync)
 		default:
 			c.membershipLost(message.Code(r.ErrorCode))
 		}

@@ -192,6 +192,7 @@ const (
 	Restorer Kind = "restorer"
 
 	Undeleter Kind = "undeleter" // deletes its topic within transactions, and brings it back
+	Latecomer Kind = "latecomer" // a group's member that adds partitions and creates its topic again
 
 	Creator Kind = "creator" // creates its topic during the faults, and writes to it
 	Drainer Kind = "drainer" // drains a node of a cluster in racks
@@ -263,6 +264,8 @@ func New(w World, h *check.History, s Spec, topics []*check.Topic) Client {
 		return newTierSwitcher(w, h, s, topics[s.Topic])
 	case Undeleter:
 		return newUndeleter(w, h, s)
+	case Latecomer:
+		return newLatecomer(w, h, s)
 	case Cutter:
 		return newCutter(w, h, s)
 	case Holder:
