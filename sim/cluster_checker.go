@@ -178,7 +178,8 @@ func (o *clusterChecker) checkAcked(b *check.Batch, base int64) {
 	o.compareImages() // the replicas may have changed since the last look
 	_, p := o.newestImage.Partition(of.ID())
 	// acks=1 waits for the commit unless too few replicas are in sync, which needs a change first.
-	if p != nil && p.PartitionEpoch == 0 && len(p.ISR) == len(p.Replicas) && of.Topic.Fsync && o.trial.scenario.Racks == nil {
+	wasAlwaysWhole := p != nil && p.PartitionEpoch == 0 && len(p.ISR) == len(p.Replicas)
+	if wasAlwaysWhole && of.Topic.Fsync && o.trial.scenario.Racks == nil {
 		b.LeaderAckOnly = false
 	}
 	if p == nil || base < 0 || b.LeaderAckOnly || !of.Topic.Fsync || of.Topic.State != check.Exists {

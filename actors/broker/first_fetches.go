@@ -24,7 +24,7 @@ const (
 // a watch reports each offset that is lower than those before: a group may repeat records, but it
 // does not skip any.
 type firstFetches struct {
-	// all are in the order of their ends, and so are those of a reader.
+	// Both lists have the watches in the order of their ends.
 	all      []*fetchWatch
 	byReader map[partitionReader][]*fetchWatch
 	bytes    int

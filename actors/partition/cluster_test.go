@@ -33,7 +33,9 @@ func TestAnOldLeaderTruncatesToTheNewOne(t *testing.T) {
 			var leaderAck *message.Appended
 			b := plain(3)
 			b.Acks = 1
-			old.stage.Ask(message.PartitionAt(1, here), b, time.Minute, func(a any) { leaderAck, _ = a.(*message.Appended) })
+			old.stage.Ask(message.PartitionAt(1, here), b, time.Minute, func(a any) {
+				leaderAck, _ = a.(*message.Appended)
+			})
 			if a := lonely(batch(2, 8, 0), -1); a != nil {
 				t.Fatalf("acks=all was answered with %+v by a disconnected leader", a)
 			}

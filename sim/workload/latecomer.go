@@ -85,7 +85,8 @@ func (l *latecomer) assign(j *kmsg.JoinGroupResponse) {
 	all := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{
 		{Topic: l.input(0).topic, Partitions: l.indexes()}}}
 	req := &kmsg.SyncGroupRequest{Version: 3, Group: l.spec.Group, MemberID: l.member, Generation: l.generation,
-		GroupAssignment: []kmsg.SyncGroupRequestGroupAssignment{{MemberID: l.member, MemberAssignment: all.AppendTo(nil)}}}
+		GroupAssignment: []kmsg.SyncGroupRequestGroupAssignment{
+			{MemberID: l.member, MemberAssignment: all.AppendTo(nil)}}}
 	sendRequestWithin(&l.chainClient, l.groupCoordinator(), req, joinTimeout, func(r *kmsg.SyncGroupResponse) {
 		if r.ErrorCode != 0 || len(r.MemberAssignment) == 0 || j.LeaderID != l.member {
 			l.membershipLost(message.Code(r.ErrorCode))

@@ -9,12 +9,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 // wantRefusal checks the result of a change. An empty remedy stands for success.
 func (c cluster) wantRefusal(what string, err error, text, remedy string) {
 	c.t.Helper()
-	if remedy == "" && err != nil || remedy != "" && !(errors.Is(err, kerr.PolicyViolation) && strings.Contains(text, remedy)) {
+	isRight := err == nil
+	if remedy != "" {
+		isRight = errors.Is(err, kerr.PolicyViolation) && strings.Contains(text, remedy)
+	}
+	if !isRight {
 		c.t.Errorf("%s: %v, %s; want a refusal with %q", what, err, text, remedy)
 	}
 }
@@ -52,7 +58,8 @@ func TestAnOmittedSettingDeletesNothing(t *testing.T) {
 	c.wantReplaced("empty", []kadm.AlterConfig{larger}, "")
 
 	c.run("config set broker default log.retention.ms=-1")
-	results, err := c.admin.AlterBrokerConfigsState(c.ctx, []kadm.AlterConfig{{Name: "log.segment.bytes", Value: new("5000000")}})
+	segments := []kadm.AlterConfig{{Name: "log.segment.bytes", Value: new("5000000")}}
+	results, err := c.admin.AlterBrokerConfigsState(c.ctx, segments)
 	c.must(err)
 	c.wantRefusal("all brokers", results[0].Err, results[0].ErrMessage, "log.retention.ms")
 }
@@ -68,6 +75,10 @@ func TestKeysStayInTheirPartitions(t *testing.T) {
 	c.wantGrown("empty", "")
 	c.wantGrown("plain", "")
 	c.wantGrown("compacted", "partitions.fixed=false")
+	wait.Until(t, patience, "the metadata names the queue's topic", func() bool {
+		results, err := c.admin.ValidateCreatePartitions(c.ctx, 1, "jobs")
+		return err == nil && results["jobs"].Err != nil
+	})
 	c.wantGrown("jobs", "partitions.fixed=false")
 	c.run("topic alter compacted -p 3 -c partitions.fixed=false")
 }

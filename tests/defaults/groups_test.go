@@ -23,7 +23,8 @@ var protocols = map[string][]kgo.Opt{
 // member returns a member of the group billing with the defaults of Java and librdkafka.
 func (c cluster) member(protocol []kgo.Opt) *kgo.Client {
 	return c.NewClient(c.t, append([]kgo.Opt{kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), kgo.DisableAutoCommit(), kgo.FetchMaxWait(200 * time.Millisecond),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), kgo.DisableAutoCommit(),
+		kgo.FetchMaxWait(200 * time.Millisecond),
 		kgo.MetadataMinAge(100 * time.Millisecond), kgo.MetadataMaxAge(2 * time.Second)}, protocol...)...)
 }
 

@@ -11,7 +11,7 @@ import (
 func (f *fetch) respond(c stage.Context) {
 	f.timer.Stop()
 	f.r.conn.fetchState.parked = nil
-	if f.checkSlices(c) || f.wantsMessageSets() && f.convert(c) {
+	if f.checkSlices(c) || (f.wantsMessageSets() && f.convert(c)) {
 		return
 	}
 	if f.endSpan != nil {

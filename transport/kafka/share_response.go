@@ -38,10 +38,10 @@ func (f *shareRequest) writeResponse(c stage.Context) {
 	f.r.Image = f.r.conn.latestImage(c, f.r.Image)
 	w := f.beginResponse(message.Problem{}, int32(s.groupSettings(f.r).LockDuration.Milliseconds()))
 	named := f.writeTopics(w)
-	for _, one := range f.results {
-		if one.records != nil && len(one.records.Ranges) > 0 {
-			back := message.ReturnRecords{Session: s.key, Ranges: one.records.Ranges}
-			f.r.deliveries = append(f.r.deliveries, shareDelivery{s.actor(one.partition), back})
+	for _, result := range f.results {
+		if result.records != nil && len(result.records.Ranges) > 0 {
+			back := message.ReturnRecords{Session: s.key, Ranges: result.records.Ranges}
+			f.r.deliveries = append(f.r.deliveries, shareDelivery{s.actor(result.partition), back})
 		}
 	}
 	count, at := w.appendEndpoints(f.r, named)

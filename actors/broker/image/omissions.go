@@ -14,7 +14,7 @@ var (
 	protectiveSettings = []string{protocol.DeletionProtection, protocol.OriginTopics, setting.PartitionsFixed,
 		protocol.RetentionPausedUntil, setting.RegistryLostAt,
 		"nats.subjects", "nats.stream", "nats.prefix", setting.NATSHistory}
-	// ownLogSettings are those that a NATS client's stream has set besides.
+	// A NATS client's stream has also set the ownLogSettings.
 	ownLogSettings = []string{"cleanup.policy", "retention.ms", "retention.bytes", "max.message.bytes"}
 )
 
@@ -55,7 +55,8 @@ func (i *Image) HarmfulOmission(a *message.AlterResource, l setting.Layers) (omi
 		return omitted, topics
 	}
 	for t := range i.Topics() {
-		with, without := i.TopicConfig(t, withBroker(l, a.Name, meant)), i.TopicConfig(t, withBroker(l, a.Name, replaced))
+		with := i.TopicConfig(t, withBroker(l, a.Name, meant))
+		without := i.TopicConfig(t, withBroker(l, a.Name, replaced))
 		if name := without.DeletesMore(&with); name != "" {
 			s, _ := setting.Lookup(setting.OfTopic, name)
 			omitted = s.Synonyms[0].Name

@@ -86,7 +86,8 @@ func TestOnlyTheMirrorsCommitsCountAsCopies(t *testing.T) {
 		t.Helper()
 		w.pass(2 * bounds.RetentionCheckInterval)
 		w.failOver()
-		fetched := answer[*message.OffsetsFetched](w.harness, &message.FetchOffsets{Group: "g", All: true, OnlyCopies: true})
+		copies := &message.FetchOffsets{Group: "g", All: true, OnlyCopies: true}
+		fetched := answer[*message.OffsetsFetched](w.harness, copies)
 		if got := fetched.Topics[0].Offsets[0].Offset; got != want {
 			t.Errorf("the copied offset is %d, want %d", got, want)
 		}

@@ -21,10 +21,11 @@ type logRange struct{ start, end int64 }
 
 // contains reports whether a group at an offset may have something to read, now or later.
 func (r logRange) contains(offset int64) bool {
-	return r.start < 0 || r.end < 0 || r.start <= offset && r.start < r.end
+	isUnknown := r.start < 0 || r.end < 0
+	return isUnknown || (r.start <= offset && r.start < r.end)
 }
 
-// logRanges are those that the present retention check has asked for.
+// logRanges has the ranges that the present retention check has asked for.
 type logRanges struct {
 	byPartition map[message.PartitionID]*logRange
 	unanswered  int

@@ -20,7 +20,7 @@ type committedOffsets struct {
 	keepsDeleted bool
 	// lastCommit numbers offset commits, so that the later of two wins.
 	lastCommit int64
-	// ranges are those of logs in which offsets are overdue.
+	// ranges describes the logs in which offsets are overdue.
 	ranges logRanges
 }
 
@@ -38,7 +38,7 @@ type offset struct {
 	// storesID is set if the record has topicID, as it must where deleted topics are kept.
 	storesID bool
 	start    startKind
-	// tenure is that of the member whose first fetch the offset is. It is not stored.
+	// tenure identifies the assignment in which a member made its first fetch. It is not stored.
 	tenure int32
 	// checkedEpoch is the last unclean election after which the offset was compared with the log. It
 	// is not stored.
@@ -66,7 +66,8 @@ func (k *committedOffsets) storeOffsets(
 			answer.Codes[i] = message.UnknownTopicOrPartition
 			continue
 		}
-		if by.isStaleCommit(m, &c) || m.Expected != nil && m.Expected[i] != o.committedOffset(c.Topic, c.Partition) {
+		isUnexpected := m.Expected != nil && m.Expected[i] != o.committedOffset(c.Topic, c.Partition)
+		if isUnexpected || by.isStaleCommit(m, &c) {
 			answer.Codes[i] = message.StaleMemberEpoch
 			continue
 		}

@@ -60,15 +60,15 @@ type offsetReader struct {
 	*committedOffsets
 	group   *Group
 	request *message.FetchOffsets
-	// tenures are those of the client's members in a classic group. They and hasCommits are set at
-	// their first use.
+	// tenures has the partitions that the client owns in a classic group. This field and the next
+	// two are set at their first use.
 	tenures    map[message.TopicPartition]int32
 	hasCommits bool
 	// firstYoung has the first young partition of the topics that were looked at.
 	firstYoung map[string]int32
 }
 
-// tenure returns that of the partition's owner, if the reader is the owner; otherwise 0.
+// tenure returns the reader's tenure of a partition; 0 if it is not the owner.
 func (r *offsetReader) tenure(topic string, partition int32) int32 {
 	o, m := r.group, r.request
 	if m.All || m.Client == 0 || !r.keepsStarts() {
@@ -82,7 +82,10 @@ func (r *offsetReader) tenure(topic string, partition int32) int32 {
 	}
 	id, _ := r.cluster.Partition(topic, partition)
 	c := o.consumerGroup.owners[id]
-	if c == nil || m.Member != c.id && (m.Member != "" || message.NewClientKey(c.host, c.clientID) != m.Client) {
+	switch {
+	case c == nil, m.Member != "" && m.Member != c.id:
+		return 0
+	case m.Member == "" && message.NewClientKey(c.host, c.clientID) != m.Client:
 		return 0
 	}
 	return tenureOf(c.id, c.assignedEpochs[id])
@@ -112,7 +115,8 @@ func (r *offsetReader) sees(topic string, partition int32, is *offset) bool {
 		return true
 	}
 	tenure := r.tenure(topic, partition)
-	return tenure != 0 && (is.start == youngPartition || r.hasCommits && is.tenure != tenure)
+	isLater := r.hasCommits && is.tenure != tenure
+	return tenure != 0 && (is.start == youngPartition || isLater)
 }
 
 // ownsYoung reports whether the reader owns a young partition whose start is not stored yet. Its
@@ -195,7 +199,7 @@ func (k *committedOffsets) storeFirstFetches(now time.Time, m *message.GroupStar
 			continue
 		}
 		was, isKnown := o.offsets[t.Name][p.Partition.Index]
-		if !isKnown || was.start == firstFetch && p.Offset < was.offset {
+		if isLower := was.start == firstFetch && p.Offset < was.offset; isLower || !isKnown {
 			k.storeStart(now, o, t, p, firstFetch)
 		}
 	}
@@ -203,7 +207,8 @@ func (k *committedOffsets) storeFirstFetches(now time.Time, m *message.GroupStar
 
 // storeStart stores a start, unless a transaction is open on the partition. In a replay the record
 // would win over that transaction's offset.
-func (k *committedOffsets) storeStart(now time.Time, o *Group, t *image.Topic, at message.ReadPosition, kind startKind) {
+func (k *committedOffsets) storeStart(now time.Time, o *Group, t *image.Topic, at message.ReadPosition,
+	kind startKind) {
 	index := at.Partition.Index
 	if k.txns.unstable[groupPartition{o.name, t.Name, index}] > 0 {
 		return
@@ -220,7 +225,8 @@ func (k *committedOffsets) storeStart(now time.Time, o *Group, t *image.Topic, a
 // offsets in them. Those of a purged topic of that name do not count.
 func (k *committedOffsets) startYoung(now time.Time, o *Group, t *image.Topic, first int32) {
 	for p := first; int(p) < len(t.Partitions); p++ {
-		if is, isKnown := o.offsets[t.Name][p]; !isKnown || !is.topicID.IsZero() && is.topicID != t.ID {
+		is, isKnown := o.offsets[t.Name][p]
+		if isOfPurged := !is.topicID.IsZero() && is.topicID != t.ID; isOfPurged || !isKnown {
 			k.storeStart(now, o, t, message.ReadPosition{Partition: t.PartitionID(p)}, youngPartition)
 		}
 	}

@@ -61,7 +61,8 @@ func (w *safeWorld) partitions() (all []int32) {
 
 func (w *safeWorld) commitAt(partition int32, at int64) message.Code {
 	m := &message.CommitOffsets{Group: "g", Member: w.member, Generation: w.generation, AtLeastV9: true,
-		Offsets: []message.CommittedOffset{{Topic: "t", TopicID: w.image.Topic("t").ID, Partition: partition, Offset: at}}}
+		Offsets: []message.CommittedOffset{
+			{Topic: "t", TopicID: w.image.Topic("t").ID, Partition: partition, Offset: at}}}
 	done := answer[*message.OffsetsCommitted](w.harness, m)
 	if done.Code != message.OK {
 		return done.Code
