@@ -124,6 +124,7 @@ func (s *Scenario) drawQueueOperator(r *rand.Rand) {
 	s.Clients = append(s.Clients, o)
 	if slices.Contains(o.Actions, workload.AddPartition) { // a drained node takes no new partition
 		s.keepReplicas()
+		s.Topics[0].Configs["partitions.fixed"] = "false"
 	}
 	if slices.Contains(o.Actions, workload.RecreateTopic) {
 		s.changeClients(workload.JobProducer, func(p *workload.Spec) { p.Version = 0 })

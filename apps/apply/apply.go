@@ -32,6 +32,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/apps/apply/plan"
 	"github.com/troupe-broker/troupe/apps/connect/worker/rest/client"
 	"github.com/troupe-broker/troupe/apps/manifest"
@@ -100,9 +101,12 @@ func Prepare(ctx context.Context, c Cluster, files *manifest.Manifest, o Options
 	run.Warnings = slices.Concat(files.Notes, files.Unread, r.notes, run.Warnings)
 	run.Problems = append(run.Problems, r.problems...)
 	w := writer{Cluster: c, validates: true, warn: run.Warn}
+	altered := alteredSettings(run.Plan)
 	for _, changes := range run.Phases() {
 		err := w.send(ctx, changes, func(change *plan.Change, err error) bool {
-			run.Problems = append(run.Problems, problemsOf(change, err)...)
+			if change.Phase != plan.AddPartitions || !setting.LiftsGrowthRefusal(altered[change.Name], err) {
+				run.Problems = append(run.Problems, problemsOf(change, err)...)
+			}
 			return true
 		})
 		if err != nil {

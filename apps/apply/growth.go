@@ -12,12 +12,7 @@ import (
 // warnOfGrowth adds a warning for everything that the plan's new partitions can harm, and reports
 // whether it has added any.
 func warnOfGrowth(ctx context.Context, kafka *kgo.Client, p *plan.Plan) (hasWarned bool, err error) {
-	values := map[string]map[string]*string{}
-	for _, c := range p.Changes {
-		if c.Phase == plan.AlterTopics {
-			values[c.Name] = c.Step.(plan.Overrides)
-		}
-	}
+	values := alteredSettings(p)
 	var changes []*plan.Change
 	var topics []admin.SettingsChange
 	for _, c := range p.Changes {
@@ -34,4 +29,15 @@ func warnOfGrowth(ctx context.Context, kafka *kgo.Client, p *plan.Plan) (hasWarn
 		}
 	}
 	return hasWarned, err
+}
+
+// alteredSettings returns the settings that a plan changes before it adds partitions, by topic.
+func alteredSettings(p *plan.Plan) map[string]map[string]*string {
+	values := map[string]map[string]*string{}
+	for _, c := range p.Changes {
+		if c.Phase == plan.AlterTopics {
+			values[c.Name] = c.Step.(plan.Overrides)
+		}
+	}
+	return values
 }

@@ -413,5 +413,9 @@ func (f *alterFlags) alterTopic(c *cobra.Command, client *kgo.Client, name strin
 	if err != nil {
 		return err
 	}
-	return fault.WithBrokerMessage(r.Err, r.ErrMessage)
+	err = fault.WithBrokerMessage(r.Err, r.ErrMessage)
+	if f.dryRun && setting.LiftsGrowthRefusal(valuesOfChanges(changes), err) {
+		return nil
+	}
+	return err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -210,12 +211,16 @@ func (e *topicEditor) delete(ctx context.Context) error {
 	return kerr.ErrorForCode(response.Topics[0].ErrorCode)
 }
 
-// grow gives the topic at least so many partitions.
+// grow gives the topic at least so many partitions, also if its keys then move.
 func (e *topicEditor) grow(ctx context.Context, partitions int) error {
 	return persist(ctx, func() error {
 		all, err := e.admin.UpdatePartitions(ctx, partitions, e.before.Topic)
 		if errors.Is(all.Error(), kerr.InvalidPartitions) { // it has them already
 			return nil
+		}
+		if strings.Contains(all[e.before.Topic].ErrMessage, "its keys would move") {
+			err = e.set(ctx, map[string]*string{"partitions.fixed": new("false")})
+			return cmp.Or(err, errors.New("partitions.fixed=false is not in force yet"))
 		}
 		return cmp.Or(err, all.Error())
 	})

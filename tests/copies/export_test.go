@@ -24,7 +24,7 @@ func TestAnExportNamesRecordsThatAreDeletedWhileItReads(t *testing.T) {
 		start    int
 		exitCode int
 	}{
-		{"--until-end", count - 10, 1}, {"--until-end --read-committed", count, 1},
+		{"--until-end --read-committed=false", count - 10, 1}, {"--until-end", count, 1},
 		{"--until-end --group part", count - 10, 1}, {"--until-end --group whole", count, 1},
 		{"--from start --count 100", count - 100, 0},
 	} {
@@ -71,7 +71,7 @@ func TestConsumeWarnsOfAStartThatIsDeleted(t *testing.T) {
 
 func TestAnExportWarnsOfAbortedRecords(t *testing.T) {
 	c := withSource(t, "-p 1", 0)
-	const line = "consume a --until-end --json"
+	const line = "consume a --until-end --json --read-committed=false"
 	writer := c.client(kgo.TransactionalID("shop"), kgo.DefaultProduceTopic("a"))
 	write := func() {
 		c.must(writer.BeginTransaction())
@@ -88,5 +88,7 @@ func TestAnExportWarnsOfAbortedRecords(t *testing.T) {
 	c.run(line, "may have aborted records")
 	end(kgo.TryAbort, 4)
 	c.run(line, "has aborted records, such as offset 2 of a/0")
-	c.runWithoutWarning(line + " --read-committed")
+	if out := c.run("consume a --until-end --json"); strings.Count(out, "\n") != 1 {
+		t.Errorf("by default it prints more than the committed record:\n%s", out)
+	}
 }

@@ -79,7 +79,11 @@ func deletePrices(t *testing.T, c *chaos.Cluster) {
 
 func growPrices(t *testing.T, c *chaos.Cluster, partitions int) {
 	t.Helper()
-	if _, err := kadm.NewClient(c.NewClient()).UpdatePartitions(context.Background(), partitions, "prices"); err != nil {
+	admin, allowed := kadm.NewClient(c.NewClient()), []kadm.AlterConfig{{Name: "partitions.fixed", Value: new("false")}}
+	if _, err := admin.AlterTopicConfigs(context.Background(), allowed, "prices"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := admin.UpdatePartitions(context.Background(), partitions, "prices"); err != nil {
 		t.Fatal(err)
 	}
 }

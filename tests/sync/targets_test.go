@@ -104,7 +104,8 @@ var anyTarget = map[string]func(*rig){
 		r.awaitEqual()
 	},
 	"S4 compacted and grown": func(r *rig) {
-		compact := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}
+		compact := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")},
+			{Name: "partitions.fixed", Value: new("false")}}
 		_, err := r.admin().AlterTopicConfigs(r.t.Context(), compact, itemsTopic)
 		must(r.t, err)
 		_, err = r.admin().CreatePartitions(r.t.Context(), 3, itemsTopic)

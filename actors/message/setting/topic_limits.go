@@ -1,6 +1,9 @@
 package setting
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+)
 
 // The cluster's limits for topics.
 const (
@@ -12,6 +15,14 @@ const (
 
 // PartitionsFixed is the topic setting that refuses more partitions.
 const PartitionsFixed = "partitions.fixed"
+
+// LiftsGrowthRefusal reports whether changes of a topic's settings are the remedy that a refusal of
+// more partitions names. A dry run cannot make them first.
+func LiftsGrowthRefusal(changes map[string]*string, refusal error) bool {
+	value := changes[PartitionsFixed]
+	return refusal != nil && value != nil && !isTrue(strings.TrimSpace(*value)) &&
+		strings.Contains(refusal.Error(), PartitionsFixed+"=false")
+}
 
 // HasFixedPartitions reports whether a topic's overrides have partitions.fixed=true.
 func HasFixedPartitions(own map[string]string) bool {

@@ -195,7 +195,8 @@ func TestOldKeysOfAGrownCompactedTopicStopASink(t *testing.T) {
 		t.Run(strconv.Itoa(before), func(t *testing.T) {
 			s := startKeyedStore(t, before)
 			_, err := kadm.NewClient(s.Broker.NewClient()).AlterTopicConfigs(t.Context(),
-				[]kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}, "t")
+				[]kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")},
+					{Name: "partitions.fixed", Value: new("false")}}, "t")
 			must(t, err)
 			var old []*kgo.Record
 			for key := range 20 {

@@ -72,7 +72,8 @@ func (r *Runner) claimTopics(ctx context.Context, described map[string]link.Topi
 		return nil, err
 	}
 	if name := manifest.TopicOf(r.plan.App); described[name].Partitions <= positionsPartition {
-		return nil, fatal(fmt.Errorf("the internal topic %s needs 2 partitions: run 'troupe topic alter %s --partitions 2'", name, name))
+		return nil, fatal(fmt.Errorf("the internal topic %s needs 2 partitions: run "+
+			"'troupe topic alter %[1]s --partitions 2', on Troupe with '-c partitions.fixed=false'", name))
 	}
 	var others []string
 	for _, e := range m.Claims() {
