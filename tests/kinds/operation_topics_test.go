@@ -37,7 +37,7 @@ func (r *run) addPartition(ctx context.Context, topic string) (refusal string, e
 	}
 	command := []string{"topic", "alter", topic, "--partitions", strconv.Itoa(len(before.Partitions) + 1)}
 	_, err = r.primary.try(command...)
-	if err != nil && strings.Contains(err.Error(), "its keys would move") { // the refusal names this remedy
+	if err != nil && strings.Contains(err.Error(), "its keys would move") {
 		command = append(command, "-c", "partitions.fixed=false")
 		_, err = r.primary.try(command...)
 	}

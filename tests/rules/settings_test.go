@@ -22,7 +22,7 @@ var product = regexp.MustCompile(`^(actors|node|persistence|transport)\b`)
 // as constants, or reads as a client.
 var composedNames = regexp.MustCompile(`^(offsets\.topic|transaction\.state\.log)\.(num\.partitions|replication\.factor|segment\.bytes|min\.isr)$` +
 	`|^(group\.consumer\.(min|max)|consumer)\.(session\.timeout|heartbeat\.interval)\.ms$|^` + regexp.QuoteMeta(setting.CordonedDirs) + `$` +
-	`|^deletion\.protection$|^origin\.topics$|^feature\.level\.hold$` +
+	`|^deletion\.protection$|^origin\.topics$|^feature\.level\.hold$|^safeguards\.enable$` +
 	`|^share\.(delay|header|priority\.out|retention\.letters)\.` +
 	`|^errors\.deadletterqueue\.|^node\.probation\.|^deleted\.(topic|user)\.|^mirror\.(secret|aws)\.` +
 	`|^sasl\.oauthbearer\.groups\.|^changed\.password\.|^mirror\.login\.encryption\.` +

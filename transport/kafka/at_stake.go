@@ -20,7 +20,7 @@ const (
 )
 
 // hasSafeguards reports whether the node refuses changes that Kafka allows, if they harm records.
-func (r *Request) hasSafeguards() bool { return r.Layers().Bool(setting.Safeguards) }
+func hasSafeguards(r *Request) bool { return r.Layers().Bool(setting.Safeguards) }
 
 // findWritten calls then with the name of one of the topics that has had records, or of which that
 // stays unknown; empty if there is none.
@@ -40,6 +40,8 @@ type writtenSearch struct {
 	r       *Request
 	unknown []message.PartitionID
 	written string
+	// doubted is the topic of a partition that is still unknown.
+	doubted string
 	end     time.Time
 	then    func(c stage.Context, topic string)
 }
@@ -55,14 +57,14 @@ func (s *writtenSearch) askLeaders(c stage.Context) {
 			continue
 		}
 		if p.Leader == message.NoNode {
-			s.unknown = append(s.unknown, id)
+			s.doubt(t, id)
 			continue
 		}
 		all.pending++
 		r.Ask(c, message.PartitionAt(p.Leader, id), &message.ReadHighWatermark{}, atStakeTimeout,
 			func(c stage.Context, answer any) {
 				if m, _ := answer.(*message.HighWatermarkRead); m == nil || m.Offset < 0 {
-					s.unknown = append(s.unknown, id)
+					s.doubt(t, id)
 				} else if m.Offset > 0 {
 					s.written = t.Name
 				}
@@ -72,6 +74,11 @@ func (s *writtenSearch) askLeaders(c stage.Context) {
 	all.allAsked(c)
 }
 
+func (s *writtenSearch) doubt(t *image.Topic, id message.PartitionID) {
+	s.unknown = append(s.unknown, id)
+	s.doubted = t.Name
+}
+
 func (s *writtenSearch) answered(c stage.Context) {
 	switch {
 	case s.written != "" || len(s.unknown) == 0:
@@ -79,8 +86,7 @@ func (s *writtenSearch) answered(c stage.Context) {
 	case c.Now().Before(s.end):
 		s.r.After(c, atStakeBackoff, s.askLeaders)
 	default:
-		t, _ := s.r.Image.Partition(s.unknown[0])
-		s.then(c, t.Name)
+		s.then(c, s.doubted)
 	}
 }
 
@@ -99,7 +105,7 @@ func guardOmissions(c stage.Context, r *Request, ask *message.AlterConfigs,
 		})
 		then(c)
 	})
-	for i := 0; ask.Replace && r.hasSafeguards() && i < len(ask.Resources); i++ {
+	for i := 0; ask.Replace && hasSafeguards(r) && i < len(ask.Resources); i++ {
 		a := ask.Resources[i]
 		if isAsked[a.Resource] { // the controller refuses both
 			continue

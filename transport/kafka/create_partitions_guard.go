@@ -15,8 +15,8 @@ import (
 // growthGuardTimeout is how long a stream or the controller may take to answer guardGrowth.
 const growthGuardTimeout = 2 * time.Second
 
-// guardGrowth passes to then why topics may not grow, by their names. partitions.fixed=false allows
-// all of it. Only what the controller would accept is refused, since its reasons have other remedies.
+// guardGrowth passes to then why topics may not grow, by their names. partitions.fixed=false lifts
+// each of these refusals. The controller's own come first, since they have other remedies.
 func guardGrowth(c stage.Context, r *Request, topics []message.NewPartitions,
 	then func(c stage.Context, refusals map[string]string)) {
 	refusals, isAsked := map[string]string{}, map[string]bool{}
@@ -63,10 +63,10 @@ func findGrowthHarm(c stage.Context, r *Request, t *image.Topic, then func(c sta
 	})
 }
 
-// movedKeysHarm returns what breaks if keys of a topic's records move; empty if nothing is known to.
+// movedKeysHarm returns what is known to break if a topic's keys move; empty if nothing.
 func movedKeysHarm(r *Request, t *image.Topic) string {
 	const remedy = ". Copy the records to a larger topic"
-	if !r.hasSafeguards() {
+	if !hasSafeguards(r) {
 		return ""
 	}
 	if config := r.Topic(t); config.CleanupCompact && !config.IsStream() {

@@ -34,7 +34,7 @@ func (s *checkedSlice) check() {
 	}
 }
 
-// checkSlices checks the slices that need it, and then responds. It returns false if there are none.
+// checkSlices checks the slices that need it, and then responds. It returns false if none does.
 func (f *fetch) checkSlices(c stage.Context) bool {
 	var all []checkedSlice
 	size := 0

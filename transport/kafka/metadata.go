@@ -125,7 +125,7 @@ func missingTopics(c stage.Context, r *Request, q *kmsg.MetadataRequest) (missin
 				refused = map[string]bool{}
 			}
 			refused[*name] = true
-		} else if deleted := r.Image.Predecessor(*name); deleted != nil && r.hasSafeguards() {
+		} else if deleted := r.Image.Predecessor(*name); deleted != nil && hasSafeguards(r) {
 			missing = append(missing, r.Image.Successor(deleted))
 		} else if !invalidTopicName(*name) {
 			missing = append(missing, message.NewTopic{Name: *name, Partitions: -1, ReplicationFactor: -1})

@@ -140,7 +140,7 @@ func (i *Image) Successor(deleted *Topic) message.NewTopic {
 	return n
 }
 
-// IsSuccessor reports whether a topic is what a client would have created in place of a deleted one.
+// IsSuccessor reports whether a topic equals the Successor of a deleted one.
 func (i *Image) IsSuccessor(t, deleted *Topic) bool {
 	n, own := i.Successor(deleted), i.Config(message.ResourceTopic, t.Name)
 	differs := func(c message.ConfigEntry) bool { return own[c.Name] != *c.Value }

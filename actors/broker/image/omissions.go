@@ -47,7 +47,8 @@ func (i *Image) HarmfulOmission(a *message.AlterResource, l setting.Layers) (omi
 	}
 	if t := i.Topic(a.Name); a.Kind == message.ResourceTopic && t != nil {
 		with, without := setting.TopicFrom(meant, l), setting.TopicFrom(replaced, l)
-		if omitted = without.DeletesMore(&with); omitted != "" {
+		omitted = without.DeletesMore(&with)
+		if omitted != "" {
 			topics = []*Topic{t}
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
-// A member without a committed offset starts where its auto.offset.reset says, usually at the end.
+// A member without a committed offset starts by its auto.offset.reset, usually at the end.
 // It would skip what has arrived since its group first had the partition. So the group keeps a
 // start in the place of the missing commit, and only the partition's owner gets it.
 //
@@ -35,7 +35,7 @@ const (
 // watchTimeout is how long a FetchOffsets waits for a leader to watch for the first fetches.
 const watchTimeout = time.Second
 
-// keepsStarts reports whether starts may be stored. The previous release would read them as commits.
+// keepsStarts reports whether starts may be stored. Older releases would read them as commits.
 func (e *environment) keepsStarts() bool {
 	return e.settings.KeepsStarts && e.image != nil && e.image.Level() >= message.Level8
 }
@@ -261,7 +261,7 @@ func (k *committedOffsets) followGrowth(now time.Time, o *Group, topic string) {
 	k.startYoung(now, o, t, first)
 }
 
-// firstAdded returns the first partition that is younger than one of the group's offsets in a topic.
+// firstAdded returns the first partition of a topic that is younger than an offset of the group.
 func (o *Group) firstAdded(topic string) int32 {
 	first := int32(math.MaxInt32)
 	for _, is := range o.offsets[topic] {
@@ -322,19 +322,24 @@ func (g *Groups) loadStarts(now time.Time, o *Group) {
 	if !g.keepsStarts() {
 		return
 	}
-	g.noteAssignedTopics(o)
+	// The members may still have a deleted topic, if the group has no offsets under its name.
+	var lost []assignedTopic
 	for _, stored := range o.offsetTopics() {
 		name, _, isAlias := protocol.SplitAlias(stored)
-		t := g.image.Topic(name)
 		if !isAlias {
 			g.offsets.followGrowth(now, o, name)
 		} else if len(o.offsets[name]) == 0 {
-			if i := slices.IndexFunc(o.assigned, func(a assignedTopic) bool { return a.name == name }); i >= 0 {
-				o.assigned[i].id = message.TopicID{} // the members may still have the deleted topic
-			}
-			if isNew(t) {
+			lost = append(lost, assignedTopic{name: name})
+			if t := g.image.Topic(name); isNew(t) {
 				g.offsets.startYoung(now, o, t, 0)
 			}
+		}
+	}
+	o.assigned = lost
+	g.noteAssignedTopics(o)
+	for i, a := range o.assigned {
+		if slices.Contains(lost, assignedTopic{name: a.name}) {
+			o.assigned[i].id = message.TopicID{}
 		}
 	}
 	g.fenceOutdated(now, o)

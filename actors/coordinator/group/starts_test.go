@@ -41,7 +41,8 @@ func (w *safeWorld) restartMember() {
 	asked := w.ask(j)
 	w.pass(2 * bounds.InitialDelay)
 	joined := answered[*message.GroupJoined](w.harness, asked)
-	w.member, w.generation = joined.Member, joined.Generation
+	w.member = joined.Member
+	w.generation = joined.Generation
 	assignment := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{
 		{Topic: "t", Partitions: w.partitions()}}}
 	w.ask(&message.SyncGroup{Group: "g", Member: w.member, Generation: w.generation,
@@ -167,13 +168,16 @@ func TestStartsWaitForTheFeatureLevel(t *testing.T) {
 }
 
 // recreate replaces t by a new topic, of which the state machine only has the metadata.
-func (w *safeWorld) recreate(isPurged bool) {
+func (w *safeWorld) recreate(how string) {
 	old := w.image.Topic("t")
 	removal := renameRecord(w.world, old, "")
-	if isPurged {
+	if how == "purged" {
 		removal = &message.TopicRemoved{ID: old.ID}
 	}
 	w.apply(removal)
+	if how == "failover in between" {
+		w.failOver()
+	}
 	w.created++
 	id := message.TopicID{w.created}
 	w.image, _, _ = w.image.Apply(w.image.Index+1, &message.TopicRecord{Name: "t", ID: id}, &message.PartitionRecord{
@@ -182,11 +186,11 @@ func (w *safeWorld) recreate(isPurged bool) {
 }
 
 func TestARecreatedTopicTakesNoOldPosition(t *testing.T) {
-	for _, how := range []string{"kept", "purged", "failover"} {
+	for _, how := range []string{"kept", "purged", "failover", "failover in between"} {
 		w := newSafeWorld(t, 1)
 		w.restartMember()
 		w.commitAt(0, 90)
-		w.recreate(how == "purged")
+		w.recreate(how)
 		if how == "failover" {
 			w.failOver()
 		}
@@ -206,9 +210,10 @@ func TestAMemberByKIP848CommitsNoOldPosition(t *testing.T) {
 	w := newSafeWorld(t, 1)
 	c := w.consumer("m", "t")
 	c.beat()
-	w.member, w.generation = c.id, c.epoch
+	w.member = c.id
+	w.generation = c.epoch
 	w.wantOffsets(memberClient, 90, -1)
-	w.recreate(false)
+	w.recreate("kept")
 	w.took(w.groups.TopicsChanged(w.now, nil, []string{"t"}))
 	w.took(w.groups.TopicsCreated(w.now, []string{"t"}))
 	if code := w.commitAt(0, 100); code != message.UnknownTopicOrPartition {
