@@ -260,6 +260,7 @@ func TestCluster(t *testing.T) {
 			if err != nil {
 				t.Fatalf("troupe cluster recover: %v\n%s", err, out)
 			}
+			c[0].mayLackHistory = true
 			c.checkComplete(t, loadExpected(t, dir))
 		})
 	})

@@ -36,6 +36,8 @@ type node struct {
 	streamReplicas int
 	// bootstrap is the address or the properties file with which commands reach the node.
 	bootstrap string
+	// mayLackHistory is set after a restore or a recovery.
+	mayLackHistory bool
 }
 
 func startNode(t *testing.T, program, data string, level int, settings ...string) *node {
@@ -149,6 +151,7 @@ func TestBackup(t *testing.T) {
 		}
 		n := startNode(t, thisProgram, t.TempDir(), r.level)
 		n.run(t, dir, "restore", "./backups")
+		n.mayLackHistory = true
 		expected := loadExpected(t, dir)
 		// A restore commits offsets without the old leader epochs.
 		for i, line := range expected["groups"] {

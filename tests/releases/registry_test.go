@@ -84,12 +84,14 @@ func (n *node) describeRegistry(t *testing.T, lists map[string][]string) {
 	}
 }
 
-// checkRegistryWorks checks that a new schema gets the next id.
+// checkRegistryWorks checks that a new schema gets the next id, or a gap after lost history.
 func (n *node) checkRegistryWorks(t *testing.T) {
 	var registered struct{ ID int }
 	text := succeed(t, "POST", n.registryURL("/subjects/orders-value/versions"), avro(`,{"name":"cents","type":"long","default":0}`))
 	must(t, json.Unmarshal([]byte(text), &registered))
-	if registered.ID != 6 {
+	if n.mayLackHistory && registered.ID <= 10_005 {
+		t.Errorf("a new schema: got %s, want an id after a gap of 10,000", text)
+	} else if !n.mayLackHistory && registered.ID != 6 {
 		t.Errorf("a new schema: got %s, want the id 6", text)
 	}
 }

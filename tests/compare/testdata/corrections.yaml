@@ -11,10 +11,15 @@
   reason: The reference had the unsafe defaults of upgraded clusters, and an edition hid a queue's rules.
   patterns:
     - 'Brokers (changed\.password\.disconnect|deleted\.user\.disconnect|mirror\.login\.encryption)\.enable > default: "false" became "true"$'
-    - 'Brokers deleted\.topic\.auto\.create\.enable > default: "true" became "false"$'
     - 'Brokers deleted\.topic\.retention\.ms > default: "0" became "86400000"$'
     - 'Brokers sasl\.oauthbearer\.allow\.unsigned\.tokens > default: "null" became "false"$'
     - 'output: lost Groups share\.edition$'
+
+- script: names
+  reason: Producers dropped their records for a deleted topic, and consume printed aborted records.
+  patterns:
+    - 'output: lost Brokers deleted\.topic\.auto\.create\.enable$'
+    - 'troupe consume --read-committed: "" became "true"$'
 
 - script: jobs
   reason: An edition hid a queue's rules, which are ordinary settings now.
