@@ -145,28 +145,15 @@ func New(o Options) *Broker {
 // Receive handles one message.
 func (b *Broker) Receive(c stage.Context) {
 	switch m := c.Message().(type) {
-	case *stage.Started:
-		b.start(c)
-	case *watermarksRead:
-		b.watermarks.install(c, m)
-		b.lostLogs.durable = durableLogs(m.known)
-		b.lostLogs.find(c)
-		b.register(c)
-	case *retryFindLostLogs:
-		b.lostLogs.find(c)
-	case *message.LostLogsFound:
-		b.lostLogs.answered(c, m)
-		b.register(c)
+	case *stage.Started, *watermarksRead, *retryFindLostLogs, *message.LostLogsFound, *retryRegister,
+		*message.RegisterAgain, *message.BrokerRegistered, *message.AwaitServing:
+		b.receiveStart(c)
 	case *watermarksDue:
 		b.watermarks.check(c, b.image, b.awakeReplicas)
 	case *watermarksSaved:
 		b.watermarks.saved(c, m)
 	case *message.LowerWatermark:
 		b.watermarks.lower(c, m)
-	case *retryRegister, *message.RegisterAgain:
-		b.register(c)
-	case *message.BrokerRegistered:
-		b.registered(c, m)
 	case *message.ImageChanged:
 		b.imageChanged(c, m)
 		b.peerProbe.watchProbations(c, b.image, b.layers)
@@ -174,8 +161,6 @@ func (b *Broker) Receive(c stage.Context) {
 		b.assignProducerID(c)
 	case *message.ProducerIDBlock:
 		b.producerIDsAllocated(c, m)
-	case *message.AwaitServing:
-		b.awaitServing(c)
 	case *message.WatchFirstFetches:
 		b.firstFetches.watch(c, m)
 	case *message.FirstFetches:
@@ -213,6 +198,30 @@ func (b *Broker) Receive(c stage.Context) {
 		b.watermarks.saveLast(c, b.image, b.awakeReplicas)
 	default:
 		b.receiveForReplicas(c)
+	}
+}
+
+// receiveStart handles the steps from the start of the actor to its registration.
+func (b *Broker) receiveStart(c stage.Context) {
+	switch m := c.Message().(type) {
+	case *stage.Started:
+		b.start(c)
+	case *watermarksRead:
+		b.watermarks.install(c, m)
+		b.lostLogs.durable = durableLogs(m.known)
+		b.lostLogs.find(c)
+		b.register(c)
+	case *retryFindLostLogs:
+		b.lostLogs.find(c)
+	case *message.LostLogsFound:
+		b.lostLogs.answered(c, m)
+		b.register(c)
+	case *retryRegister, *message.RegisterAgain:
+		b.register(c)
+	case *message.BrokerRegistered:
+		b.registered(c, m)
+	case *message.AwaitServing:
+		b.awaitServing(c)
 	}
 }
 

@@ -140,11 +140,11 @@ func (p *Partition) assignOffset(b record.Batch, now time.Time) int64 {
 func (p *Partition) addPendingAck(acks int16, a pendingAck) {
 	switch {
 	case acks < 0:
-		p.acksAll.push(a)
+		p.acks.all.push(a)
 	case p.replica.CommitsLeaderAck(acks):
-		p.acksOne.push(a)
+		p.acks.one.push(a)
 	default:
-		p.acksLocal.push(a)
+		p.acks.local.push(a)
 	}
 }
 

@@ -190,9 +190,9 @@ func (p *Partition) refuseWaiting(c stage.Context, code message.Code) {
 func (p *Partition) refuseAppended(c stage.Context, code message.Code) {
 	p.deletions.answer(c, code, -1)
 	p.deletions = nil
-	p.answerUpTo(c, &p.acksLocal, math.MaxInt64, code)
-	p.answerUpTo(c, &p.acksOne, math.MaxInt64, code)
-	p.answerUpTo(c, &p.acksAll, math.MaxInt64, code)
+	for _, q := range p.acks.queues() {
+		p.answerUpTo(c, q, math.MaxInt64, code)
+	}
 }
 
 // refuse answers a request with an error code, in the type of answer that it expects.

@@ -160,18 +160,18 @@ var uncommittedReasons = map[message.Code]string{
 // answerDurable answers the appends that are durable enough now. A replica that no longer leads
 // refuses its appends, but only when the journal no longer reads their bytes.
 func (p *Partition) answerDurable(c stage.Context, out replica.Effects) {
-	p.answerUpTo(c, &p.acksLocal, out.Durable, message.OK)
+	p.answerUpTo(c, &p.acks.local, out.Durable, message.OK)
 	p.answerDeletions(c)
 	switch {
 	case !p.replica.Leads():
-		p.answerUpTo(c, &p.acksAll, out.Durable, message.NotLeaderOrFollower)
-		p.answerUpTo(c, &p.acksOne, out.Durable, message.NotLeaderOrFollower)
+		p.answerUpTo(c, &p.acks.all, out.Durable, message.NotLeaderOrFollower)
+		p.answerUpTo(c, &p.acks.one, out.Durable, message.NotLeaderOrFollower)
 	case !p.replica.HasMinISR():
-		p.answerUpTo(c, &p.acksAll, out.HighWatermark, message.NotEnoughReplicasAfterAppend)
-		p.answerUpTo(c, &p.acksOne, out.Durable, message.OK)
+		p.answerUpTo(c, &p.acks.all, out.HighWatermark, message.NotEnoughReplicasAfterAppend)
+		p.answerUpTo(c, &p.acks.one, out.Durable, message.OK)
 	default:
-		p.answerUpTo(c, &p.acksAll, out.HighWatermark, message.OK)
-		p.answerUpTo(c, &p.acksOne, out.HighWatermark, message.OK)
+		p.answerUpTo(c, &p.acks.all, out.HighWatermark, message.OK)
+		p.answerUpTo(c, &p.acks.one, out.HighWatermark, message.OK)
 	}
 }
 

@@ -91,7 +91,7 @@ func (a *activity) isEmpty() bool {
 
 // parked returns how many requests wait.
 func (a *activity) parked() int {
-	return a.acksAll.len() + a.acksOne.len() + a.acksLocal.len() + a.txnVerifications.held() + len(a.deletions) +
+	return a.acks.len() + a.txnVerifications.held() + len(a.deletions) +
 		a.watchers.len() + len(a.waitingRequests) + len(a.waking.held)
 }
 

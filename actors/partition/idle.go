@@ -34,8 +34,7 @@ func (p *Partition) closeIfIdle(c stage.Context) {
 // commits.
 func (p *Partition) isIdle() bool {
 	return p.tiers.idle(p.tierLog()) && !p.fetcher.awaitsStreamIndex() && p.holding == nil && p.queues.idle() &&
-		p.watchers.len() == 0 && len(p.txnVerifications) == 0 && len(p.deletions) == 0 && p.acksAll.empty() && p.acksLocal.empty() &&
-		p.acksOne.empty() &&
+		p.watchers.len() == 0 && len(p.txnVerifications) == 0 && len(p.deletions) == 0 && p.acks.len() == 0 &&
 		p.commits.answered == p.commits.sent && !p.advanceScheduled && !p.replica.Resigned() && !p.mustFetch() && !p.followers.busy() &&
 		!p.isrRequest.IsOpen() && p.serveQuota.idle() && p.repairs.idle() && p.compaction.idle() &&
 		p.replica.HighWatermark() == p.log.End()
@@ -44,9 +43,7 @@ func (p *Partition) isIdle() bool {
 // retireLog closes the log, except for what its views need.
 func (p *Partition) retireLog(c stage.Context) error {
 	p.retired = p.detachLog(c)
-	p.acksAll = ackQueue{}
-	p.acksOne = ackQueue{}
-	p.acksLocal = ackQueue{}
+	p.acks = pendingAcks{}
 	p.watchers = watcherQueue{}
 	p.deletions = nil
 	return p.retired.Retire()

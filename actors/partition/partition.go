@@ -106,14 +106,8 @@ type activity struct {
 	// tiers is the state of this leader towards the object store.
 	tiers tiers
 
-	// acksAll has the appends with acks=all, which wait for the high watermark. It is the purgatory
-	// of produce requests.
-	acksAll ackQueue
-	// acksOne has the appends with acks=1 that wait for the high watermark too, but only while
-	// enough replicas are in sync.
-	acksOne ackQueue
-	// acksLocal has the other appends, which wait for this node's disk.
-	acksLocal ackQueue
+	// acks has the appends that wait for an answer. It is the purgatory of produce requests.
+	acks pendingAcks
 	// roomPoll asks followers for disk space; nil if this leader has never lacked any.
 	roomPoll *replica.RoomPoll
 	// letterRoom admits dead letters to a full disk.

@@ -16,6 +16,26 @@ type pendingAck struct {
 	from          stage.Caller
 }
 
+// pendingAcks has the pending appends by what they wait for.
+type pendingAcks struct {
+	// all has those with acks=all, which wait for the high watermark.
+	all ackQueue
+	// one has those with acks=1 that wait for it too, but only while enough replicas are in sync.
+	one ackQueue
+	// local has the others, which wait for this node's disk.
+	local ackQueue
+}
+
+func (a *pendingAcks) queues() [3]*ackQueue { return [...]*ackQueue{&a.local, &a.one, &a.all} }
+
+// len returns how many appends wait.
+func (a *pendingAcks) len() (n int) {
+	for _, q := range a.queues() {
+		n += q.len()
+	}
+	return n
+}
+
 // ackQueue holds the pending appends in the order of their ends. An empty queue keeps its memory
 // for the next burst, unless it is large.
 type ackQueue struct {
@@ -52,9 +72,6 @@ func (q *ackQueue) reclaim() {
 
 // len returns how many appends wait.
 func (q *ackQueue) len() int { return len(q.items) - q.head }
-
-// empty reports whether no append waits.
-func (q *ackQueue) empty() bool { return q.head == len(q.items) }
 
 // pop removes the first append if it ends at or below end.
 func (q *ackQueue) pop(end int64) (pendingAck, bool) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
@@ -218,8 +218,9 @@ func (e *topicEditor) grow(ctx context.Context, partitions int) error {
 		if errors.Is(all.Error(), kerr.InvalidPartitions) { // it has them already
 			return nil
 		}
-		if strings.Contains(all[e.before.Topic].ErrMessage, "its keys would move") {
-			err = e.set(ctx, map[string]*string{"partitions.fixed": new("false")})
+		remedy := map[string]*string{setting.PartitionsFixed: new("false")}
+		if setting.LiftsGrowthRefusal(remedy, errors.New(all[e.before.Topic].ErrMessage)) {
+			err = e.set(ctx, remedy)
 			return cmp.Or(err, errors.New("partitions.fixed=false is not in force yet"))
 		}
 		return cmp.Or(err, all.Error())

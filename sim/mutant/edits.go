@@ -165,7 +165,7 @@ case planted.Is("duplicate-renumbered"):
 		`case p.replica.CommitsLeaderAck(acks) && !planted.Is("leader-ack-uncommitted"):`},
 	{"actors/partition/commit.go", `case !p.replica.Leads():`, `
 case !p.replica.Leads() && planted.Is("deposed-acks"):
-	p.answerUpTo(c, &p.acksAll, out.Durable, message.OK)
+	p.answerUpTo(c, &p.acks.all, out.Durable, message.OK)
 case !p.replica.Leads():
 `},
 	{"actors/partition/local_log.go", `	l.stable = min(l.stable, p.published.LastStableOffset)`, `

@@ -208,10 +208,10 @@ func (f *fetch) fetchPartition(c stage.Context, p *session.Partition) {
 
 // reportBegun reports where the client has begun to read, which its group may have to remember.
 func (f *fetch) reportBegun(c stage.Context) {
-	if len(f.begun) > 0 {
+	if len(f.begun) > 0 && hasSafeguards(f.r) {
 		c.Send(message.BrokerAt(f.r.Node()), &message.FirstFetches{Client: f.r.clientKey(), Positions: f.begun})
-		f.begun = nil
 	}
+	f.begun = nil
 }
 
 // readPartition returns what a partition has for the client.

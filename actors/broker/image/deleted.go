@@ -144,11 +144,14 @@ func (i *Image) Successor(deleted *Topic) message.NewTopic {
 func (i *Image) IsSuccessor(t, deleted *Topic) bool {
 	n, own := i.Successor(deleted), i.Config(message.ResourceTopic, t.Name)
 	differs := func(c message.ConfigEntry) bool { return own[c.Name] != *c.Value }
-	return t.Name == n.Name && isNew(t) && len(t.Partitions) == int(n.Partitions) && len(own) == len(n.Configs) &&
+	return t.Name == n.Name && t.IsNew() && len(t.Partitions) == int(n.Partitions) && len(own) == len(n.Configs) &&
 		!slices.ContainsFunc(n.Configs, differs)
 }
 
-func isNew(t *Topic) bool { return len(t.Deletions) == 0 && t.Mirror == nil && t.RestoredFrom == "" }
+// IsNew reports whether a topic exists and began empty: it was not undeleted, restored or mirrored.
+func (t *Topic) IsNew() bool {
+	return t != nil && len(t.Deletions) == 0 && t.Mirror == nil && t.RestoredFrom == ""
+}
 
 // FirstLeaderEpoch returns a leader epoch above those of the stored topics that had a name. A
 // consumer that has kept its position in one of them then finds that the log was truncated.

@@ -56,8 +56,8 @@ func (i *Image) HarmfulOmission(a *message.AlterResource, l setting.Layers) (omi
 		return omitted, topics
 	}
 	for t := range i.Topics() {
-		with := i.TopicConfig(t, withBroker(l, a.Name, meant))
-		without := i.TopicConfig(t, withBroker(l, a.Name, replaced))
+		with := i.TopicConfig(t, l.WithOverrides(a.Name, meant))
+		without := i.TopicConfig(t, l.WithOverrides(a.Name, replaced))
 		if name := without.DeletesMore(&with); name != "" {
 			s, _ := setting.Lookup(setting.OfTopic, name)
 			omitted = s.Synonyms[0].Name
@@ -65,14 +65,4 @@ func (i *Image) HarmfulOmission(a *message.AlterResource, l setting.Layers) (omi
 		}
 	}
 	return omitted, topics
-}
-
-// withBroker returns layers with other overrides of a broker, or of all if its name is empty.
-func withBroker(l setting.Layers, name string, own Overrides) setting.Layers {
-	l.Broker = own
-	if name == "" {
-		l.Broker = nil
-		l.Cluster = own
-	}
-	return l
 }

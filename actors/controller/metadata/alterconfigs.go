@@ -134,12 +134,7 @@ func (t *task) checkCombined(r *message.AlterResource, next image.Overrides) err
 		return errors.Join(l.CheckTopic(next, changed), t.checkSubjects(r.Name, changed),
 			checkStreamPartitions(r.Name, partitions, own, next), t.checkStreamPromises(r.Name, own, next))
 	case message.ResourceBroker:
-		if r.Name == "" {
-			l.Broker = nil
-			l.Cluster = next
-		} else {
-			l.Broker = next
-		}
+		l = l.WithOverrides(r.Name, next)
 		return errors.Join(l.CheckBroker(changed), t.checkInheritedPolicy(l, changed),
 			checkProtectedDefaults(t.image(), r.Name, l), checkStreamDefaults(t.image(), r.Name, l))
 	}

@@ -72,9 +72,10 @@ func (t *task) addPartitions(m *message.NewPartitions, room *int) message.Proble
 	if p.Code != message.OK {
 		return p
 	}
-	chosen := placementOfNew(len(m.Assignment) > 0)
+	chosen, firstEpoch := placementOfNew(len(m.Assignment) > 0), t.image().FirstLeaderEpoch(topic.Name)
 	for i, replicas := range placed {
 		partition := t.newPartition(topic.PartitionID(have+int32(i)), replicas)
+		partition.LeaderEpoch = max(partition.LeaderEpoch, firstEpoch)
 		partition.Placement = chosen
 		t.collect(partition)
 	}

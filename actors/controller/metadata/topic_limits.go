@@ -121,12 +121,7 @@ func checkDefaultLimits(t *task, broker string, next image.Overrides) message.Pr
 		return message.Problem{}
 	}
 	before := layersOf(img, broker, t.Static)
-	after := before
-	if broker == "" {
-		after.Cluster = next
-	} else {
-		after.Broker = next
-	}
+	after := before.WithOverrides(broker, next)
 	for topic := range img.Topics() {
 		own, replicas := img.Config(message.ResourceTopic, topic.Name), leastReplicasOfTopic(topic)
 		was := topicShape{inSync: before.MinInSync(own, replicas).Replicas}

@@ -14,7 +14,7 @@
 // coordinator assigns partitions (assign.go). A group has one type at a time and may change it
 // (change_type.go, upgrade.go). Groups checks who may commit (commit.go), and committedOffsets
 // keeps the offsets (offsets.go), also those of open transactions (txn.go), and where the group has
-// begun in partitions without a commit (starts.go).
+// begun in partitions without a commit (starts.go, offset_reader.go).
 // The members of share groups and streams groups are kept by other packages (delegate.go).
 //
 // The rules are Kafka's (S53-S84 and S96 in docs/design/protocol.md, GroupMetadataManager and

@@ -75,7 +75,7 @@ func (g *Groups) fenceReaders(now time.Time, o *Group, t *image.Topic) {
 	g.effects.Warnings = append(g.effects.Warnings, brain.Warning{
 		Text:       "members must join their group again: their topic was replaced by another of the same name",
 		Attributes: []any{"group", o.name, "topic", t.Name, "members", len(readers)}})
-	if isNew(t) {
+	if t.IsNew() {
 		g.offsets.startYoung(now, o, t, 0)
 	}
 	before := slices.Clone(o.members)

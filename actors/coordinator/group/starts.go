@@ -1,6 +1,7 @@
 package group
 
 import (
+	"bytes"
 	"math"
 	"slices"
 	"time"
@@ -8,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
-	"github.com/troupe-broker/troupe/actors/coordinator/brain"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
@@ -32,9 +32,6 @@ const (
 	youngPartition
 )
 
-// watchTimeout is how long a FetchOffsets waits for a leader to watch for the first fetches.
-const watchTimeout = time.Second
-
 // keepsStarts reports whether starts may be stored. Older releases would read them as commits.
 func (e *environment) keepsStarts() bool {
 	return e.settings.KeepsStarts && e.image != nil && e.image.Level() >= message.Level8
@@ -47,92 +44,6 @@ func (o *Group) assignedTopics(m *member) []kmsg.ConsumerMemberAssignmentTopic {
 		return nil
 	}
 	return assignment.Topics
-}
-
-// tenureOf returns a number other than 0 for a member's assignment in a generation or an epoch.
-func tenureOf(member string, generation int32) int32 {
-	return (int32(message.NewClientKey(member, "")) + generation*2) | 1
-}
-
-// offsetReader is the sender of a FetchOffsets, who may be a member. Most requests name no member,
-// so it is recognized by its client.
-type offsetReader struct {
-	*committedOffsets
-	group   *Group
-	request *message.FetchOffsets
-	// tenures has the partitions that the client owns in a classic group. This field and the next
-	// two are set at their first use.
-	tenures    map[message.TopicPartition]int32
-	hasCommits bool
-	// firstYoung has the first young partition of the topics that were looked at.
-	firstYoung map[string]int32
-}
-
-// tenure returns the reader's tenure of a partition; 0 if it is not the owner.
-func (r *offsetReader) tenure(topic string, partition int32) int32 {
-	o, m := r.group, r.request
-	if m.All || m.Client == 0 || !r.keepsStarts() {
-		return 0
-	}
-	if r.tenures == nil {
-		r.load()
-	}
-	if o.consumerGroup == nil {
-		return r.tenures[message.TopicPartition{Topic: topic, Index: partition}]
-	}
-	id, _ := r.cluster.Partition(topic, partition)
-	c := o.consumerGroup.owners[id]
-	switch {
-	case c == nil, m.Member != "" && m.Member != c.id:
-		return 0
-	case m.Member == "" && message.NewClientKey(c.host, c.clientID) != m.Client:
-		return 0
-	}
-	return tenureOf(c.id, c.assignedEpochs[id])
-}
-
-func (r *offsetReader) load() {
-	o := r.group
-	r.hasCommits = o.hasCommits()
-	r.tenures = map[message.TopicPartition]int32{}
-	r.firstYoung = map[string]int32{}
-	for _, m := range o.members {
-		if message.NewClientKey(m.host, m.clientID) != r.request.Client {
-			continue
-		}
-		tenure := tenureOf(m.id, o.generation)
-		for _, t := range o.assignedTopics(m) {
-			for _, p := range t.Partitions {
-				r.tenures[message.TopicPartition{Topic: t.Topic, Index: p}] = tenure
-			}
-		}
-	}
-}
-
-// sees reports whether the reader gets a stored offset.
-func (r *offsetReader) sees(topic string, partition int32, is *offset) bool {
-	if is.start == noStart {
-		return true
-	}
-	tenure := r.tenure(topic, partition)
-	isLater := r.hasCommits && is.tenure != tenure
-	return tenure != 0 && (is.start == youngPartition || isLater)
-}
-
-// ownsYoung reports whether the reader owns a young partition whose start is not stored yet. Its
-// member may have newer metadata than this coordinator has followed.
-func (r *offsetReader) ownsYoung(topic string, partition int32) bool {
-	if r.tenure(topic, partition) == 0 {
-		return false
-	}
-	if _, isKnown := r.firstYoung[topic]; !isKnown {
-		r.firstYoung[topic] = r.group.firstAdded(topic)
-		t := r.image.Topic(topic)
-		if len(r.group.offsets[topic]) == 0 && (t == nil || isNew(t)) && r.group.hasReadFormer(r.image, topic) {
-			r.firstYoung[topic] = 0
-		}
-	}
-	return partition >= r.firstYoung[topic]
 }
 
 // hasCommits reports whether the group has committed in any topic, also in a deleted one.
@@ -152,39 +63,6 @@ func (o *Group) hasCommitsIn(topic string) bool {
 		}
 	}
 	return false
-}
-
-// firstFetchWatch refers to a WatchFirstFetches. The member gets its offsets after the answer, so
-// its first fetch follows the watch.
-type firstFetchWatch struct{ fetch *heldFetch }
-
-// watchFirstFetches asks the leaders where the reader will begin in those of its partitions for
-// which the answer has no offset.
-func (r *offsetReader) watchFirstFetches(fetch *heldFetch, answer *message.OffsetsFetched) {
-	watches := map[message.NodeID]*message.WatchFirstFetches{}
-	for _, t := range answer.Topics {
-		for _, f := range t.Offsets {
-			if f.Offset >= 0 || f.Code != message.OK {
-				continue
-			}
-			tenure := r.tenure(t.Topic, f.Partition)
-			if tenure == 0 || r.group.offsets[t.Topic][f.Partition].tenure == tenure {
-				continue
-			}
-			id, p := r.cluster.Partition(t.Topic, f.Partition)
-			if p == nil || p.Leader == message.NoNode {
-				continue
-			}
-			if watches[p.Leader] == nil {
-				watches[p.Leader] = &message.WatchFirstFetches{Group: r.group.name, Client: r.request.Client}
-				fetch.unanswered++
-				r.effects.Asks = append(r.effects.Asks, brain.Ask{Ref: firstFetchWatch{fetch},
-					To: message.BrokerAt(p.Leader), Message: watches[p.Leader], Timeout: watchTimeout})
-			}
-			watches[p.Leader].Partitions = append(watches[p.Leader].Partitions,
-				message.ReadPosition{Partition: id, LeaderEpoch: p.LeaderEpoch, Tenure: tenure})
-		}
-	}
 }
 
 // storeFirstFetches stores where members have begun. A start only ever moves back.
@@ -272,9 +150,6 @@ func (o *Group) firstAdded(topic string) int32 {
 	return first
 }
 
-// isNew reports whether a topic exists and was not undeleted, which would bring back old records.
-func isNew(t *image.Topic) bool { return t != nil && len(t.Deletions) == 0 }
-
 // TopicsCreated is part of brain.CreationFollower. A group starts at the beginning of a topic for
 // which it was waiting, or whose predecessor it has read.
 func (g *Groups) TopicsCreated(now time.Time, names []string) Effects {
@@ -282,9 +157,8 @@ func (g *Groups) TopicsCreated(now time.Time, names []string) Effects {
 		return Effects{}
 	}
 	for _, o := range g.sorted() {
-		isWaiting := o.subscriptions()
 		for _, name := range names {
-			if t := g.image.Topic(name); isNew(t) && (isWaiting[name] || o.hasReadFormer(g.image, name)) {
+			if t := g.image.Topic(name); t.IsNew() && (o.awaits(name) || o.hasReadFormer(g.image, name)) {
 				g.offsets.startYoung(now, o, t, 0)
 			}
 		}
@@ -292,19 +166,18 @@ func (g *Groups) TopicsCreated(now time.Time, names []string) Effects {
 	return g.takeEffects(now)
 }
 
-// subscriptions returns the topics that the members of a consumer group are known to subscribe to.
-func (o *Group) subscriptions() map[string]bool {
+// awaits reports whether a consumer group is known to subscribe to a topic. Unlike subscribes it
+// does not count a subscription that cannot be parsed, and it parses only those that have the name.
+func (o *Group) awaits(topic string) bool {
 	if o.consumerGroup != nil {
-		return setOf(o.consumerGroup.subscribedTopics())
+		return o.consumerGroup.subscribes(topic)
 	}
-	var names []string
-	for _, m := range o.members {
+	return o.protocolType == consumerProtocol && slices.ContainsFunc(o.members, func(m *member) bool {
 		var subscription kmsg.ConsumerMemberMetadata
-		if o.protocolType == consumerProtocol && subscription.ReadFrom(m.protocols[0].Metadata) == nil {
-			names = append(names, subscription.Topics...)
-		}
-	}
-	return setOf(names)
+		raw := m.protocols[0].Metadata
+		return bytes.Contains(raw, []byte(topic)) && subscription.ReadFrom(raw) == nil &&
+			slices.Contains(subscription.Topics, topic)
+	})
 }
 
 // hasReadFormer reports whether the group has offsets in a deleted topic that had a name.
@@ -330,7 +203,7 @@ func (g *Groups) loadStarts(now time.Time, o *Group) {
 			g.offsets.followGrowth(now, o, name)
 		} else if len(o.offsets[name]) == 0 {
 			lost = append(lost, assignedTopic{name: name})
-			if t := g.image.Topic(name); isNew(t) {
+			if t := g.image.Topic(name); t.IsNew() {
 				g.offsets.startYoung(now, o, t, 0)
 			}
 		}

@@ -60,6 +60,17 @@ type Layers struct {
 	Replicated bool
 }
 
+// WithOverrides returns the layers with other dynamic settings of a broker, or of all brokers if
+// its name is empty.
+func (l Layers) WithOverrides(broker string, own map[string]string) Layers {
+	l.Broker = own
+	if broker == "" {
+		l.Broker = nil
+		l.Cluster = own
+	}
+	return l
+}
+
 // Resolved is a setting's effective value, with where it comes from.
 type Resolved struct {
 	*Setting
