@@ -323,6 +323,7 @@ func (n *nemesis) fillDisk(h *host, left int64, duration time.Duration) {
 		n.failDisk(h)
 	}
 	h.Disk.SetCapacity(total - free + left)
+	n.trial.history.DiskWasShort = true
 	n.later(duration, func() { h.restoreCapacity() })
 }
 

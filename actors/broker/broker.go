@@ -117,6 +117,7 @@ type Broker struct {
 	purger       purger
 	snapshots    snapshotRounds
 	firstFetches firstFetches
+	groupHolds   groupHolds
 }
 
 // localTopic is a topic with replicas on this node, as it was last applied to them.
@@ -245,7 +246,12 @@ func (b *Broker) receiveForReplicas(c stage.Context) {
 	case *message.SpaceShort:
 		if b.partitionsStarted {
 			b.purger.check(c, b.image)
+			b.fullDisk.sweepOnce(c)
 		}
+	case *message.ReadGroupHold:
+		b.groupHolds.read(c, b.image, b.sweepInterval(), m)
+	case *message.GroupHoldsListed, *message.CoordinatorInactive:
+		b.groupHolds.answered(c)
 	case *purgeChosen, *purgePaused, *message.TopicsDeleted:
 		b.purger.receive(c, b.image)
 	case *fullDiskDue:
@@ -321,7 +327,7 @@ func (b *Broker) registrationRefused(c stage.Context, m *message.BrokerRegistere
 
 // requestFailed handles a request that timed out or was lost.
 func (b *Broker) requestFailed(c stage.Context) {
-	if b.snapshots.answered(c) {
+	if b.snapshots.answered(c) || b.groupHolds.answered(c) {
 		return
 	}
 	switch c.Answers() {
@@ -353,7 +359,8 @@ func (b *Broker) awaitServing(c stage.Context) {
 var _ message.Parker = (*Broker)(nil)
 
 // Parked returns how many requests wait here: for the start of this node's partitions, for an
-// answer to AlterPartition, for saved watermarks, or for a controlled shutdown.
+// answer to AlterPartition, for saved watermarks, for coordinators or for a controlled shutdown.
 func (b *Broker) Parked() int {
-	return len(b.startWaiters) + b.isrProposals.parked() + len(b.watermarks.waiting) + len(b.heartbeat.shutdownCallers)
+	return len(b.startWaiters) + b.isrProposals.parked() + len(b.watermarks.waiting) + len(b.heartbeat.shutdownCallers) +
+		len(b.groupHolds.readers)
 }

@@ -19,8 +19,10 @@ const (
 // without a wait for log.retention.check.interval.ms. It has no timer at other times.
 type fullDisk struct {
 	sweeping bool
-	// beganFull is set if the disk was full when the last round began.
-	beganFull bool
+	// isRefusing is set from the warning that records are refused until the disk has room.
+	isRefusing bool
+	// isRoundDue is set if the disk has become short, or was full when the last round began.
+	isRoundDue bool
 	// next is the position among this node's replicas at which the next portion begins.
 	next int
 }
@@ -31,13 +33,23 @@ type fullDiskDue struct{ isMeasured bool }
 // begin starts the sweeps if the disk is full.
 func (f *fullDisk) begin(c stage.Context) {
 	s := vfs.SpaceOf(c.FS()).State()
-	if f.sweeping || !s.Full {
+	if f.isRefusing || !s.Full {
 		return
 	}
-	f.sweeping = true
+	f.isRefusing = true
 	c.Log().Warn("records refused: the disk has reached its reserve; delete a topic, lower a retention or enlarge it",
 		"free", s.Free, "reserve", s.Reserve)
-	c.Send(c.Self(), &fullDiskDue{isMeasured: true})
+	f.sweepOnce(c)
+}
+
+// sweepOnce has every replica swept at least once. A short disk ends the holds of retention, which
+// frees space before any record is refused.
+func (f *fullDisk) sweepOnce(c stage.Context) {
+	f.isRoundDue = true
+	if !f.sweeping {
+		f.sweeping = true
+		c.Send(c.Self(), &fullDiskDue{isMeasured: true})
+	}
 }
 
 // advance takes the next step. One more round follows when there is room again, because the first
@@ -49,15 +61,17 @@ func (f *fullDisk) advance(c stage.Context, img *image.Image, m *fullDiskDue) {
 			space.Measure()
 			return &fullDiskDue{isMeasured: true}
 		})
-	case space.Full() || f.next > 0 || f.beganFull:
+	case space.Full() || f.next > 0 || f.isRoundDue:
 		if f.next == 0 {
-			f.beganFull = space.Full()
+			f.isRoundDue = space.Full()
 		}
 		f.sweepPortion(c, img)
 		c.After(fullDiskInterval, &fullDiskDue{})
 	default:
-		f.sweeping = false
-		c.Log().Info("records accepted again: the disk has room", "free", space.State().Free)
+		if f.isRefusing {
+			c.Log().Info("records accepted again: the disk has room", "free", space.State().Free)
+		}
+		*f = fullDisk{}
 	}
 }
 

@@ -344,6 +344,7 @@ func (b *Broker) leadership(c stage.Context, t *image.Topic, index int32, config
 	}
 	least := b.image.MinInSync(t, p, b.layers)
 	config.MinInsyncReplicas = int32(least.Replicas)
+	config.MinInsyncRacks = int32(least.Racks)
 	var keptOut []message.NodeID
 	if leader == c.Self().Node {
 		keptOut = b.image.KeptOut(p, least)

@@ -290,6 +290,9 @@ func (k *Coordinator) skipUnrepaired(c stage.Context, d *logview.Damaged, replic
 		return
 	}
 	c.Log().Error("coordinator: skipping a damaged range that no replica has repaired", "err", d)
+	if f, follows := k.machine.(brain.DamageFollower); follows {
+		f.DamageSkipped(c.Now())
+	}
 	k.load.nextOffset = max(d.Next, k.load.nextOffset+1)
 	k.load.repairSince = time.Time{}
 }

@@ -29,9 +29,13 @@ func (m *ReplicaFetched) fields(c *codec) {
 		c.raw(&m.Producers)
 		return
 	}
-	if m.Ahead != nil { // else Gaps is in the tag
+	switch { // otherwise Gaps is in the tag
+	case m.Ahead != nil:
 		number(c, &m.Ahead.Fetch)
 		number(c, &m.Ahead.From)
+		c.bool(&m.Gaps)
+	case m.ArrivedBy != 0:
+		number(c, &m.ArrivedBy)
 		c.bool(&m.Gaps)
 	}
 	c.raw(&m.Batches)

@@ -183,6 +183,7 @@ const (
 	tagDeletionClock
 	tagIDName
 	tagShortLived
+	tagAwaitsReplicas
 )
 
 func (*ClusterRecord) metadataRecord() recordTag         { return tagCluster }

@@ -424,6 +424,7 @@ var newRecordWithFields = map[recordTag]func() MetadataRecord{
 	tagDeletionClock:     func() MetadataRecord { return new(DeletionClockRecord) },
 	tagIDName:            func() MetadataRecord { return new(IDNameRecord) },
 	tagShortLived:        func() MetadataRecord { return new(ShortLivedRecord) },
+	tagAwaitsReplicas:    func() MetadataRecord { return new(AwaitsReplicasRecord) },
 	tagProbation:         func() MetadataRecord { return new(ProbationRecord) },
 	tagMirrorWithReports: func() MetadataRecord { return &MirrorRecord{Mirror: Mirror{Reports: []string{}}} },
 	tagMirrorWithGroups:  func() MetadataRecord { return &MirrorRecord{Mirror: Mirror{CopiedGroups: []string{}}} },

@@ -31,3 +31,17 @@ const (
 	// ReleasePlacement makes partitions PlacedByPolicy. It ignores the replicas of the request.
 	ReleasePlacement
 )
+
+// AwaitsReplicasRecord sets or ends the mark of a topic that has taken the default replication
+// factor while the cluster had too few nodes. The controller adds its replicas when it can.
+type AwaitsReplicasRecord struct {
+	ID    TopicID
+	IsSet bool
+}
+
+func (*AwaitsReplicasRecord) metadataRecord() recordTag { return tagAwaitsReplicas }
+
+func (r *AwaitsReplicasRecord) fields(c *codec) {
+	c.id(&r.ID)
+	c.bool(&r.IsSet)
+}

@@ -62,6 +62,9 @@ type ReplicaFetched struct {
 	Producers []byte
 	// Ahead is set if the message is no answer. Its Code is then OK, and the logs do not diverge.
 	Ahead *Ahead
+	// ArrivedBy is a time by which old Batches had reached the cluster, in Unix milliseconds; 0 for
+	// recent ones. Only an answer has it.
+	ArrivedBy int64
 }
 
 // Ahead places a ReplicaFetched that is sent ahead.

@@ -33,6 +33,8 @@ type Upload struct {
 	From, Limit int64
 	// MaxBytes limits the batches in the object, which has at least one all the same.
 	MaxBytes int
+	// ByArrival makes the object's age count from the arrival of its records, at the earliest.
+	ByArrival bool
 }
 
 // ExpireTier asks the uploader for the tier that remains when its oldest records are deleted. It
@@ -45,6 +47,8 @@ type ExpireTier struct {
 	BeforeMillis int64
 	// KeepBytes deletes objects as long as this many bytes remain in the tier; -1: none.
 	KeepBytes int64
+	// Hold has the records that BeforeMillis does not delete.
+	Hold logview.Hold
 }
 
 // TierPrepared has the tier for a CommitTier. It is nil after an error, or if nothing changes.

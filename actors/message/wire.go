@@ -160,6 +160,9 @@ const (
 	wireFirstFetchesWatched
 	wireGroupStarted
 	wireUndeleteTopicReplacing // UndeleteTopic where Replaces is set
+	wireReplicaFetchedOld      // ReplicaFetched where ArrivedBy is set
+	wireListGroupHolds
+	wireGroupHoldsListed
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -172,6 +175,8 @@ func (*TopicsCreated) tag() wireTag           { return wireTopicsCreated }
 func (*WatchFirstFetches) tag() wireTag       { return wireWatchFirstFetches }
 func (*FirstFetchesWatched) tag() wireTag     { return wireFirstFetchesWatched }
 func (*GroupStarted) tag() wireTag            { return wireGroupStarted }
+func (*ListGroupHolds) tag() wireTag          { return wireListGroupHolds }
+func (*GroupHoldsListed) tag() wireTag        { return wireGroupHoldsListed }
 func (*TopicUndeleted) tag() wireTag          { return wireTopicUndeleted }
 func (*RefillFetch) tag() wireTag             { return wireRefillFetch }
 func (*RefillFetched) tag() wireTag           { return wireRefillFetched }
@@ -295,6 +300,9 @@ func (m *ReplicaFetched) tag() wireTag {
 	if m.Ahead != nil {
 		return wireReplicaFetchedAhead
 	}
+	if m.ArrivedBy != 0 {
+		return wireReplicaFetchedOld
+	}
 	if m.Gaps {
 		return wireReplicaFetchedGaps
 	}
@@ -391,6 +399,10 @@ func LaneOf(m WireMessage) Lane {
 		if len(m.Batches) > 0 {
 			return Bulk
 		}
+	case *GroupHoldsListed:
+		if len(m.Holds) > 0 {
+			return Bulk
+		}
 	case *StreamRead:
 		if len(m.Batch) > 0 {
 			return Bulk
@@ -454,6 +466,9 @@ var newWireMessage = [...]func() WireMessage{
 	wireFirstFetchesWatched:     func() WireMessage { return new(FirstFetchesWatched) },
 	wireGroupStarted:            func() WireMessage { return new(GroupStarted) },
 	wireUndeleteTopicReplacing:  func() WireMessage { return &UndeleteTopic{Replaces: TopicID{1}} },
+	wireReplicaFetchedOld:       func() WireMessage { return &ReplicaFetched{ArrivedBy: 1} },
+	wireListGroupHolds:          func() WireMessage { return new(ListGroupHolds) },
+	wireGroupHoldsListed:        func() WireMessage { return new(GroupHoldsListed) },
 	wireFollowerDiskFull:        func() WireMessage { return new(FollowerDiskFull) },
 	wireDiskRoom:                func() WireMessage { return new(DiskRoom) },
 	wireLeaderIdle:              func() WireMessage { return new(LeaderIdle) },

@@ -24,6 +24,9 @@ func anyWireMessage(t *rapid.T, of wireTag) WireMessage {
 		m.Gaps = false
 		m.Ahead = nil
 	}
+	if m, ok := w.(*ReplicaFetched); ok && (m.Producers != nil || m.Ahead != nil) {
+		m.ArrivedBy = 0
+	}
 	if m, ok := w.(*CommitOffsets); ok { // it does not cross between nodes
 		m.Expected = nil
 	}

@@ -43,6 +43,8 @@ type cluster struct {
 	drop func(stage.Envelope) bool
 	// lagMax is replica.lag.time.max.ms for the nodes that start from now on.
 	lagMax time.Duration
+	// groupHold answers ReadGroupHold; nil: nothing does.
+	groupHold *message.GroupHoldRead
 	// noController is set while the metadata quorum has no leader.
 	noController bool
 	// rate limits throttled replication in bytes a second; 0: no limit.
@@ -193,6 +195,10 @@ func (k *fakeBroker) Receive(c stage.Context) {
 			c.Answer(c.Caller(), &message.WatermarkLowered{})
 		} else {
 			k.w.lowerWatermark(c, m)
+		}
+	case *message.ReadGroupHold:
+		if k.w.groupHold != nil {
+			c.Answer(c.Caller(), k.w.groupHold)
 		}
 	case *message.ReturnQuota:
 		b[m.Type].Adjust(m.ExcessBytes)

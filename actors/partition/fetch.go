@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
@@ -121,9 +122,12 @@ func (p *Partition) applyFetched(c stage.Context, m *message.ReplicaFetched) {
 	}
 	p.usedSinceSweep = p.usedSinceSweep || len(m.Batches) > 0
 	p.carried.noteLag(c, m.HighWatermark, p.log.End())
-	err := allowGaps(p.log, m, &p.replica.Leadership().Config)
+	end, err := p.log.End(), allowGaps(p.log, m, &p.replica.Leadership().Config)
 	if err == nil {
 		err = p.appendFetched(c, m.Batches)
+	}
+	if m.ArrivedBy > 0 && p.log.End() > end {
+		_ = p.log.Backdate(end, time.UnixMilli(m.ArrivedBy)) // without it, the records only stay longer
 	}
 	switch {
 	case err == nil:

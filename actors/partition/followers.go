@@ -22,6 +22,8 @@ const (
 	updateFollowersDelay = 10 * time.Millisecond
 	// fetchBytesLimit bounds one answer, whatever the follower asks for.
 	fetchBytesLimit = 16 << 20
+	// oldArrival is the age from which a follower learns when the records that it copies arrived.
+	oldArrival = time.Minute
 )
 
 // followers is the state of a leader towards its followers.
@@ -158,7 +160,21 @@ type followerRead struct {
 	quotaBytes int32  // granted for this read; 0: not throttled
 	logEnd     int64  // when the read began
 	raw        []byte // from bufpool
+	arrivedBy  int64  // as in ReplicaFetched
 	err        error
+}
+
+// arrivalOfOld returns ReplicaFetched.ArrivedBy for the batches of the segment with an offset.
+func arrivalOfOld(v logview.View, offset int64, now time.Time) int64 {
+	log := v.(logview.InspectableView)
+	if log.IsFresh(offset, now) {
+		return 0
+	}
+	at, err := log.ArrivedBy(offset)
+	if err != nil || now.Sub(at) < oldArrival {
+		return 0
+	}
+	return max(at.UnixMilli(), 0)
 }
 
 // readForFollower reads whole batches for a follower into one buffer. A throttled follower gets no
@@ -175,12 +191,17 @@ func (p *Partition) readForFollower(c stage.Context, q *followerFetch, quotaByte
 	}
 	admitted := q.ahead ||
 		p.copies.followers.admit(from.Address.Node, q.message, p.log, p.replica.HighWatermark(), c.Now())
+	now, sendsArrival := c.Now(), !q.ahead && hasLevel8(c)
 	c.Offload(readCost, func() any {
 		if !admitted {
 			return &followerRead{from: from, quotaBytes: quotaBytes, err: errMissedTombstones}
 		}
-		raw, err := readBatches(v, at, v.Bounds().LogEnd, maxBytes, gaps)
-		return &followerRead{from, quotaBytes, v.Bounds().LogEnd, raw, err}
+		read := &followerRead{from: from, quotaBytes: quotaBytes, logEnd: v.Bounds().LogEnd}
+		read.raw, read.err = readBatches(v, at, read.logEnd, maxBytes, gaps)
+		if sendsArrival && len(read.raw) > 0 { // they are all in one segment
+			read.arrivedBy = arrivalOfOld(v, record.Batch(read.raw).BaseOffset(), now)
+		}
+		return read
 	})
 }
 
@@ -212,7 +233,9 @@ func (p *Partition) followerReadDone(c stage.Context, m *followerRead) {
 	}
 	if m.err == nil && len(m.raw) > 0 {
 		p.copies.followers.sending(m.from.Address.Node, m.raw)
-		p.followers.answer(c, &p.replica, i, m.raw, p.log.Compacted())
+		answer := fetchedWith(&p.replica, m.raw, p.log.Compacted())
+		answer.ArrivedBy = m.arrivedBy
+		c.Answer(p.followers.take(i).from, answer)
 		return
 	}
 	if errors.Is(m.err, errMissedTombstones) {
@@ -227,12 +250,6 @@ func (p *Partition) followerReadDone(c stage.Context, m *followerRead) {
 	if damage, damaged := errors.AsType[*logview.Damaged](m.err); damaged {
 		p.damageFound(c, *damage)
 	}
-}
-
-// answer answers a fetch with batches, or without any if only the high watermark or the log start
-// is new.
-func (f *followers) answer(c stage.Context, r *replica.Replica, i int, raw []byte, gaps bool) {
-	c.Answer(f.take(i).from, fetchedWith(r, raw, gaps))
 }
 
 // fetchedWith returns the message that brings a follower batches in a pooled buffer, or none.
@@ -273,7 +290,7 @@ func (f *followers) update(c stage.Context, l localLog, r *replica.Replica) {
 		case q.maySendAhead(r):
 			q.sendAhead(c, fetchedWith(r, nil, l.Compacted()))
 		default:
-			f.answer(c, r, i, nil, l.Compacted())
+			c.Answer(f.take(i).from, fetchedWith(r, nil, l.Compacted()))
 		}
 	}
 }

@@ -293,8 +293,6 @@ func (p *Partition) dispatch(c stage.Context) {
 		p.holdLog(c, m)
 	case *checkHolds:
 		p.checkHolds(c)
-	case *timestampsRead:
-		p.timestampsRead(c, m)
 	case *message.Leadership:
 		p.setLeadership(c, m)
 	case *message.DeleteReplica:

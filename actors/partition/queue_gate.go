@@ -35,6 +35,7 @@ const (
 	forDirtyCheck
 	forPass
 	forObjects // the uploader answers: see objectCheck
+	forGroups  // the broker actor answers: see groupHold
 )
 
 // permitAsk is a PermitRemoval with the message that waits for it.
@@ -48,6 +49,8 @@ type permitAsk struct {
 	// checked is the answer for the purpose forObjects; nil if there was none.
 	checked *message.ObjectsChecked
 	sentAt  time.Time
+	// held is the answer for the purpose forGroups; nil if there was none.
+	held *message.GroupHoldRead
 }
 
 // hasQueues reports whether removals need a permit. No group can make an internal topic grow.
@@ -95,6 +98,7 @@ func (g *queueGate) intercept(c stage.Context, leaderEpoch int32, receive stage.
 			}
 		}
 		a.checked, _ = c.Message().(*message.ObjectsChecked)
+		a.held, _ = c.Message().(*message.GroupHoldRead)
 		g.granted = a
 		receive.Receive(heldContext{c, a.waiting})
 		g.granted = nil

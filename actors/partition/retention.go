@@ -14,26 +14,16 @@ import (
 type retention struct {
 	// sweepDue: before this time a sweep need not open the log; zero: unknown.
 	sweepDue time.Time
-	// readingTimestamps is set while the records of a segment are read off the actor.
-	readingTimestamps bool
-	objects           objectCheck
-	// lastRead is the result of that, during the sweep that follows it.
-	lastRead *timestampsRead
+	// awaitsArrival is set if timestamps alone would make the sweep due long before that.
+	awaitsArrival bool
+	objects       objectCheck
+	groups        groupHold
 }
-
-// timestampsRead is the result of reading the timestamps off the actor.
-type timestampsRead struct {
-	base int64
-	err  error
-}
-
-// readByteCost is the expected duration of reading a byte of records.
-const readByteCost = time.Nanosecond
 
 // topicRetention returns what the topic's configuration keeps. Nothing above the high watermark is
 // deleted.
 func topicRetention(t *setting.Topic, committed int64, now time.Time) log.Retention {
-	r := log.Retention{Age: -1, Bytes: -1, Below: committed}
+	r := log.Retention{Age: -1, Bytes: -1, Below: committed, ByArrival: t.AgesByArrival}
 	if age := t.MaxAgeMillis(now); age >= 0 {
 		r.Age = millisDuration(age)
 	}
@@ -56,6 +46,7 @@ func diskRetention(l *message.Leadership, committed int64, now time.Time) log.Re
 			r.Age = millisDuration(remote.LocalRetentionMillis)
 		}
 		r.Bytes = remote.LocalRetentionBytes
+		r.ByArrival = false // the tier keeps the records
 		r.ByLastWrite = true
 	}
 	return r
@@ -65,7 +56,7 @@ func diskRetention(l *message.Leadership, committed int64, now time.Time) log.Re
 func (r *retention) needsSweep(c stage.Context, l localLog, compacts bool) bool {
 	t := &l.leadership.Config
 	keepsAll := !compacts && !t.Remote.Enabled && (!t.CleanupDelete || t.RetentionMillis < 0 && t.RetentionBytes < 0)
-	if keepsAll || c.Now().Before(r.sweepDue) {
+	if keepsAll || c.Now().Before(r.sweepDue) && !(r.awaitsArrival && isDiskShort(c)) {
 		return false
 	}
 	names, err := c.FS().List(l.carried.ID.Dir())
@@ -82,34 +73,15 @@ func (r *retention) setSweepDue(c stage.Context, l localLog) {
 		r.sweepDue = end
 		return
 	}
-	due, expires, err := l.NextDeletion(topicRetention(&l.leadership.Config, l.End(), c.Now()).Age)
+	old := topicRetention(&l.leadership.Config, l.End(), c.Now())
+	due, expires, err := l.NextDeletion(old)
+	old.ByArrival = false
+	byTimestamps, _, _ := l.NextDeletion(old) // it fails only if the first call does
 	r.sweepDue = due
+	r.awaitsArrival = due.Sub(byTimestamps) > oldArrival
 	if err == nil && !expires {
 		r.sweepDue = c.Now().Add(timerDelayMax)
 	}
-}
-
-// readTimestamps reads the records of a segment off the actor if the segment has expired by its
-// batch headers alone. It reports whether such a read is under way. The log is swept again after
-// it.
-func (r *retention) readTimestamps(c stage.Context, l localLog, old log.Retention) bool {
-	if r.readingTimestamps {
-		return true
-	}
-	d, err := l.TimestampCheck(old, c.Now())
-	if err != nil {
-		c.Log().Warn("age of a segment unknown: its timestamps cannot be read", "topic", l.leadership.TopicName, "err", err)
-	}
-	if err != nil || d == nil {
-		return false
-	}
-	// More was appended in the meantime: the next sweep continues.
-	if r.lastRead != nil && r.lastRead.base == d.Base() {
-		return false
-	}
-	r.readingTimestamps = true
-	c.Offload(time.Duration(d.Bytes())*readByteCost, func() any { return &timestampsRead{d.Base(), d.Read()} })
-	return true
 }
 
 // worthOpening reports whether a request needs the log.
@@ -130,7 +102,7 @@ func onlySweeps(requests []request) bool {
 
 // sweep deletes what retention no longer keeps, and forgets producers that have not written for too
 // long. It reports whether it is done: not if the disk is too full even for that, or if a
-// compaction step, a check of timestamps or objects, or a copy of the log has to end first.
+// compaction step, a check of groups or objects, or a copy of the log has to end first.
 func (p *Partition) sweep(c stage.Context) (done bool) {
 	l := p.localLog()
 	if p.setAside.holdsLog(c, l, p.removal()) {
@@ -150,8 +122,12 @@ func (p *Partition) sweep(c stage.Context) (done bool) {
 	if tier := l.leadership.Tier; tier != nil {
 		p.followLogStart(c, tier.Start)
 	}
-	if p.replica.LeadsTier() && !p.holding.all().KeepTier() && p.queues.granted == nil {
+	old, hold, awaitsGroups := p.retention.groups.limitRetention(c, l, p.replica.LeadsTier(), old)
+	isFirstPass := p.queues.granted == nil
+	isTierDue := !awaitsGroups && (isFirstPass || p.queues.granted.purpose == forGroups)
+	if p.replica.LeadsTier() && !p.holding.all().KeepTier() && isTierDue {
 		p.tiers.state().retentionDue = true
+		p.tiers.state().hold = hold
 		p.tiers.state().hasQueues = l.hasQueues(c)
 		p.advanceTier(c)
 	}
@@ -164,10 +140,10 @@ func (p *Partition) sweep(c stage.Context) (done bool) {
 		p.producers.save(c, l)
 		p.producers.saveTiered(c, l)
 	}
-	if p.retention.lastRead == nil && p.queues.granted == nil { // readers have had a sweep's time
+	if isFirstPass { // readers have had a sweep's time
 		p.closeRemoved(c)
 	}
-	urgent := l.DiskFull()
+	urgent := isDiskShort(c)
 	segments, err := l.DeleteOld(permitted, c.Now())
 	switch {
 	case err != nil && l.CanRetry(err):
@@ -187,7 +163,7 @@ func (p *Partition) sweep(c stage.Context) (done bool) {
 	if urgent {
 		p.closeRemoved(c)
 	}
-	return err == nil && !awaitsStore && !p.retention.readTimestamps(c, l, old)
+	return err == nil && !awaitsStore && !awaitsGroups
 }
 
 // sweepAndClose sweeps a log that was opened only for that, and closes it again. No view of it was
@@ -200,19 +176,5 @@ func (p *Partition) sweepAndClose(c stage.Context) {
 	}
 	if err := p.detachLog(c).Close(); err != nil {
 		p.fail(c, fmt.Errorf("close the log: %w", err))
-	}
-}
-
-// timestampsRead sweeps the log again with the timestamps that are known now.
-func (p *Partition) timestampsRead(c stage.Context, m *timestampsRead) {
-	p.retention.readingTimestamps = false
-	if m.err != nil {
-		c.Log().Warn("timestamps of a segment not read: the segment is kept until the next sweep", "topic", p.replica.Leadership().TopicName, "err", m.err)
-		return
-	}
-	if p.phase == open {
-		p.retention.lastRead = m
-		p.serveRequest(c, request{message: &message.Sweep{}})
-		p.retention.lastRead = nil
 	}
 }

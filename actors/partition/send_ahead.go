@@ -52,6 +52,6 @@ func (q *followerFetch) sendAhead(c stage.Context, m *message.ReplicaFetched) {
 // follower fetches again.
 func (f *followers) stopSendingAhead(c stage.Context, r *replica.Replica, node message.NodeID) {
 	if i := f.of(node); i >= 0 && f.fetches[i].ahead {
-		f.answer(c, r, i, nil, false)
+		c.Answer(f.take(i).from, fetchedWith(r, nil, false))
 	}
 }

@@ -46,6 +46,8 @@ type tiering struct {
 	// retentionDue is set by a sweep. expired is the last request for it, which is not repeated.
 	retentionDue bool
 	expired      message.ExpireTier
+	// hold is what consumer groups keep from that retention.
+	hold logview.Hold
 	// hasQueues: that retention needs a permit. permit is nil unless request is a step towards one.
 	hasQueues bool
 	permit    *tierPermit
@@ -138,7 +140,8 @@ func (t *tiering) nextChange(l tierLog, now time.Time) any {
 	t.uploadAt = now
 	t.uploadLimit = l.published.LastStableOffset
 	return &message.Upload{Partition: l.id, LeaderEpoch: l.leadership.LeaderEpoch, View: l.View(*l.published),
-		From: l.uploadFrom(), Limit: l.published.LastStableOffset, MaxBytes: int(limits.ObjectBytes)}
+		From: l.uploadFrom(), Limit: l.published.LastStableOffset, MaxBytes: int(limits.ObjectBytes),
+		ByArrival: l.leadership.Config.AgesByArrival}
 }
 
 // nextExpiry returns the request for what DeleteRecords and retention delete from the tier, or nil.
@@ -162,6 +165,7 @@ func (t *tiering) nextExpiry(l tierLog, now time.Time) *message.ExpireTier {
 	}
 	if age := config.MaxAgeMillis(now); age >= 0 && tier.OldestMillis < now.UnixMilli()-age {
 		m.BeforeMillis = now.UnixMilli() - age
+		m.Hold = t.hold
 	}
 	// A record that is in both tiers counts once.
 	if limit := config.RetentionBytes; limit >= 0 {

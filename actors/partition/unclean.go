@@ -29,6 +29,10 @@ func (p *Partition) findEpochStart(c stage.Context, from stage.Caller, m *messag
 		c.Answer(from, &message.EpochStartFound{Offset: p.log.End()})
 		return
 	}
+	if p.replica.Leads() && m.Epoch == message.BeforeAllEpochs {
+		c.Answer(from, &message.EpochStartFound{Offset: l.Tier.LogStart(p.log.Start())})
+		return
+	}
 	elections := nodeImage(c).ElectionsUpTo(p.carried.ID, l.UncleanEpoch)
 	if !p.replica.Leads() || l.LeaderEpoch != m.LeaderEpoch || elections == nil {
 		p.refuse(c, request{from, m}, message.NotLeaderOrFollower)

@@ -28,7 +28,7 @@ func (d *uploaderJobDone) expire(store logview.Store, m *message.ExpireTier, now
 	if err != nil {
 		return nil, err
 	}
-	limits := remote.Limits{Start: m.Start, BeforeMillis: m.BeforeMillis, KeepBytes: m.KeepBytes}
+	limits := remote.Limits{Start: m.Start, BeforeMillis: m.BeforeMillis, KeepBytes: m.KeepBytes, Hold: m.Hold}
 	after, changed, err := remote.Expire(store, m.Tier, manifest, limits)
 	if !changed {
 		return nil, err
@@ -66,6 +66,9 @@ func (d *uploaderJobDone) upload(
 	if err != nil {
 		return nil, err
 	}
+	if m.ByArrival {
+		b.ArrivalMillis = arrivalOf(m.View, b.Next()-1, now).UnixMilli()
+	}
 	name := remote.Name{Partition: m.Partition, Base: m.From, LeaderEpoch: m.LeaderEpoch, Version: before.OrZero().Version + 1, Nonce: nonce}
 	name = name.After(before)
 	object, after, _, err := b.Finish(name, before, earlier, m.From, aborted, now)
@@ -76,6 +79,16 @@ func (d *uploaderJobDone) upload(
 		return nil, err
 	}
 	return &after, nil
+}
+
+// arrivalOf returns a time by which a record had arrived; now if the log knows no earlier one.
+func arrivalOf(v logview.View, offset int64, now time.Time) time.Time {
+	if log, isOnDisk := v.(logview.InspectableView); isOnDisk && !log.IsFresh(offset, now) {
+		if at, err := log.ArrivedBy(offset); err == nil {
+			return at
+		}
+	}
+	return now
 }
 
 // readBatches fills the builder from the log, and checks each batch.

@@ -51,7 +51,7 @@ func (l *Log) DirtyStats(below int64, lag time.Duration, now time.Time) (DirtySt
 		if err != nil {
 			return d, err
 		}
-		last, err := l.largestTimestamp(&p)
+		last, err := Retention{}.agesFrom(&p)
 		if err != nil {
 			return d, err
 		}

@@ -8,7 +8,7 @@ type ExpiredSegment struct{ End, Bytes int64 }
 // ExpiredSegments returns the segments that DeleteOld would delete, except for those that are
 // entirely below the log start.
 func (l *Log) ExpiredSegments(r Retention, now time.Time) (all []ExpiredSegment, err error) {
-	n, _, err := l.expired(r, now)
+	n, err := l.expired(r, now)
 	if err != nil {
 		return nil, err
 	}

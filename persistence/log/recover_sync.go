@@ -111,6 +111,7 @@ func (t unsyncedTail) rewrite(size int64) error {
 	if err != nil {
 		return err
 	}
+	defer t.seg.keepArrival()()
 	b := make([]byte, min(size-t.from, rewriteBytes))
 	for at := t.from; at < size; at += int64(len(b)) {
 		b = b[:min(size-at, rewriteBytes)]

@@ -42,6 +42,7 @@ func (l *Log) Repair(d logview.Damaged, raw []byte) (rest logview.Damaged, err e
 	if err != nil {
 		return d, err
 	}
+	defer seg.keepArrival()()
 	if _, err := file.WriteAt(raw, target.From); err != nil {
 		return d, fmt.Errorf("repairing %s: %w", d.File, err)
 	}

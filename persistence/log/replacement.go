@@ -23,6 +23,7 @@ type Replacement struct {
 func newReplacement(c *Compaction, old []*segment) (*Replacement, error) {
 	out := c.out
 	x := &Replacement{old: old, new: newSegment(c.dir, old[0].base)}
+	c.dir.inheritArrival(x.new.log.path()+cleanedExt, old)
 	x.new.size = out.size
 	x.new.bound = old[len(old)-1].bound
 	x.new.cachedSummary.Store(&summary{next: out.next, size: out.size, maxTime: out.index.maxTime, count: len(out.index.entries), entries: out.index.entries})

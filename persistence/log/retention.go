@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/persistence/logsync"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // Retention limits what DeleteOld may delete.
@@ -17,6 +18,10 @@ type Retention struct {
 	Below int64
 	// ByLastWrite also deletes a segment whose last write is older than Age, whatever its timestamps.
 	ByLastWrite bool
+	// ByArrival keeps a segment until its arrival is older than Age too, whatever its timestamps.
+	ByArrival bool
+	// Hold has the records that are not deleted for their age.
+	Hold logview.Hold
 }
 
 // DeleteOld deletes whole segments by age, by size and below the log start, and raises the log
@@ -30,7 +35,7 @@ func (l *Log) DeleteOld(r Retention, now time.Time) (segments int, err error) {
 	if l.broken != nil {
 		return 0, l.broken
 	}
-	n, _, err := l.expired(r, now)
+	n, err := l.expired(r, now)
 	if err != nil || n == 0 {
 		return 0, err
 	}
@@ -66,45 +71,47 @@ func (l *Log) DeleteOld(r Retention, now time.Time) (segments int, err error) {
 
 // HasOld reports whether DeleteOld would delete anything.
 func (l *Log) HasOld(r Retention, now time.Time) (bool, error) {
-	n, _, err := l.expired(r, now)
+	n, err := l.expired(r, now)
 	return n > 0, err
 }
 
-// expired returns how many segments, from the first on, may be deleted. If the next one depends on
-// its records' timestamps it is doubtful; see TimestampCheck.
-func (l *Log) expired(r Retention, now time.Time) (n int, doubtful *segmentView, err error) {
+// expired returns how many segments, from the first on, may be deleted.
+func (l *Log) expired(r Retention, now time.Time) (n int, err error) {
 	bytes := l.bytesBelow(r.Below)
 	for i := range l.layout.segments {
 		p, err := l.segmentView(i)
 		if err != nil {
-			return 0, nil, err
+			return 0, err
 		}
 		if p.size == 0 && i == len(l.layout.segments)-1 || p.next > r.Below {
-			return i, nil, nil
+			return i, nil
 		}
 		bytes -= p.size
-		gone := p.next <= l.start || r.Bytes >= 0 && bytes >= r.Bytes
-		if gone || r.ByLastWrite && l.writtenBefore(&p, r.Age, now) {
+		if p.next <= l.start || r.Bytes >= 0 && bytes >= r.Bytes {
 			continue
 		}
-		gone, doubt, err := l.expiredByAge(&p, r.Age, now)
-		switch {
-		case err != nil || !gone && !doubt:
-			return i, nil, err
-		case !gone:
-			return i, &p, nil
+		if r.Age < 0 || r.Hold.Keeps(p.next) {
+			return i, nil
+		}
+		if since, err := r.agesFrom(&p); err != nil || now.Sub(since) <= r.Age {
+			return i, err
 		}
 	}
-	return len(l.layout.segments), nil, nil
+	return len(l.layout.segments), nil
 }
 
-// writtenBefore reports whether a segment's last write is known to be older than age.
-func (l *Log) writtenBefore(p *segmentView, age time.Duration, now time.Time) bool {
-	if age < 0 {
-		return false
+// agesFrom returns the time from which a segment's age counts.
+func (r Retention) agesFrom(p *segmentView) (time.Time, error) {
+	newest := time.UnixMilli(p.maxTime)
+	if p.maxTime >= 0 && !r.ByArrival && !r.ByLastWrite {
+		return newest, nil
 	}
-	info, err := l.dir.fs.Stat(p.log.path())
-	return err == nil && now.Sub(info.ModTime()) > age
+	arrival, err := p.arrival()
+	switch {
+	case p.maxTime < 0, r.ByArrival && arrival.After(newest), r.ByLastWrite && arrival.Before(newest):
+		return arrival, err
+	}
+	return newest, err
 }
 
 // bytesBelow is the size of the segments that end at or below an offset. Later segments may still
@@ -121,46 +128,18 @@ func (l *Log) bytesBelow(offset int64) int64 {
 	return bytes
 }
 
-// expiredByAge reports whether a segment is too old, or whether that depends on its records'
-// timestamps.
-func (l *Log) expiredByAge(p *segmentView, age time.Duration, now time.Time) (old, doubtful bool, err error) {
-	if age < 0 {
-		return false, false, nil
-	}
-	last, err := l.largestTimestamp(p)
-	if err != nil || now.Sub(last) <= age {
-		return false, false, err
-	}
-	return l.expiredByLastWrite(p, last, age, now)
-}
-
-// largestTimestamp is a segment's largest timestamp; without one, the time of the last write.
-func (l *Log) largestTimestamp(p *segmentView) (time.Time, error) {
-	if known := p.recordTimes(); known != nil && known.newest >= 0 {
-		return time.UnixMilli(known.newest), nil
-	}
-	if p.maxTime >= 0 {
-		return time.UnixMilli(p.maxTime), nil
-	}
-	info, err := l.dir.fs.Stat(p.log.path())
-	if err != nil {
-		return time.Time{}, err
-	}
-	return info.ModTime(), nil
-}
-
 // NextDeletion is when DeleteOld can next delete something by age, right after it has run; ever is
 // false if never.
-func (l *Log) NextDeletion(age time.Duration) (at time.Time, ever bool, err error) {
-	if age < 0 || l.Bytes() == 0 {
+func (l *Log) NextDeletion(r Retention) (at time.Time, ever bool, err error) {
+	if r.Age < 0 || l.Bytes() == 0 {
 		return at, false, nil
 	}
 	p, err := l.segmentView(0)
 	if err != nil {
 		return at, false, err
 	}
-	last, err := l.largestTimestamp(&p)
-	return last.Add(age + time.Millisecond), err == nil, err
+	last, err := r.agesFrom(&p)
+	return last.Add(r.Age + time.Millisecond), err == nil, err
 }
 
 // syncStart syncs the file "start" and the names of the log's files.

@@ -38,7 +38,6 @@ type segment struct {
 	size          int64
 	bound         int64
 	cachedSummary atomic.Pointer[summary]
-	cachedTimes   atomic.Pointer[recordTimes] // nil before a TimestampCheck
 }
 
 // summary is the content of the index of a sealed segment, loaded at first use.

@@ -57,6 +57,8 @@ type InspectableView interface {
 	Unreadable() int
 	// IsFresh reports whether the batches from an offset on were appended within the last minute.
 	IsFresh(offset int64, now time.Time) bool
+	// ArrivedBy returns a time by which the record at an offset had reached the cluster.
+	ArrivedBy(offset int64) (time.Time, error)
 }
 
 // NeedsCheck reports whether a disk may have changed the batches of a slice. A reader must then

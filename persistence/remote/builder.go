@@ -27,6 +27,9 @@ type Builder struct {
 	BlockBytes int
 	// PageEntries is the number of entries in a page, at least 2; 0: 128.
 	PageEntries int
+	// ArrivalMillis is a time by which the batches had arrived. The object's age counts from it, if
+	// their timestamps are earlier. Reset sets it to 0.
+	ArrivalMillis int64
 
 	buf    []byte // the batches
 	blocks []Block
@@ -35,6 +38,7 @@ type Builder struct {
 
 // Reset forgets the batches and keeps the memory.
 func (b *Builder) Reset() {
+	b.ArrivalMillis = 0
 	b.buf = b.buf[:0]
 	b.blocks = b.blocks[:0]
 	b.epochs = b.epochs[:0]
@@ -199,7 +203,7 @@ func (b *Builder) writeIndex(w *writer, base int64, aborted []logview.AbortedTxn
 		e.MaxTimestamp = max(e.MaxTimestamp, block.MaxTimestamp)
 	}
 	if e.MaxTimestamp >= 0 { // as on disk, so that tiering shortens no record's life
-		e.AgeMillis = e.MaxTimestamp
+		e.AgeMillis = max(e.MaxTimestamp, b.ArrivalMillis)
 	}
 	return e
 }

@@ -17,11 +17,14 @@ type Limits struct {
 	BeforeMillis int64
 	// KeepBytes expires objects as long as this many bytes remain in the tier; -1: none.
 	KeepBytes int64
+	// Hold has the records that do not expire by BeforeMillis.
+	Hold logview.Hold
 }
 
 // expire reports whether all objects of the first entry of a tier with so many bytes expire.
 func (l Limits) expire(e Entry, bytes int64) bool {
-	return e.Next <= l.Start || e.AgeMillis < l.BeforeMillis || l.KeepBytes >= 0 && bytes-e.Bytes >= l.KeepBytes
+	isOld := e.AgeMillis < l.BeforeMillis && !l.Hold.Keeps(e.Next)
+	return e.Next <= l.Start || isOld || l.KeepBytes >= 0 && bytes-e.Bytes >= l.KeepBytes
 }
 
 // Expire returns the next version of a tier, without its oldest records. It writes nothing. m is

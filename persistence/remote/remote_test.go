@@ -167,7 +167,8 @@ func (m *model) bytes() (sum int64) {
 
 // expireAny also deletes the objects that expire, so a later need of them fails.
 func (m *model) expireAny(t *rapid.T) {
-	l := Limits{rapid.Int64Range(0, m.tier.End+1).Draw(t, "start"), rapid.Int64Range(-1, 950).Draw(t, "before"), -1}
+	l := Limits{Start: rapid.Int64Range(0, m.tier.End+1).Draw(t, "start"),
+		BeforeMillis: rapid.Int64Range(-1, 950).Draw(t, "before"), KeepBytes: -1}
 	if rapid.Bool().Draw(t, "by size") {
 		l.KeepBytes = m.bytes() - rapid.Int64Range(0, m.bytes()).Draw(t, "excess")
 	}
@@ -308,7 +309,8 @@ func TestHolesAndMissingObjectsAreErrorsForTheirRange(t *testing.T) {
 	if len(must(p.scan(10))) == 0 {
 		t.Error("the last object has no batches")
 	}
-	if after, _, err := Expire(p.store, &p.tier, nil, Limits{1, -1, -1}); err != nil || after.Start != 10 {
+	first := Limits{Start: 1, BeforeMillis: -1, KeepBytes: -1}
+	if after, _, err := Expire(p.store, &p.tier, nil, first); err != nil || after.Start != 10 {
 		t.Errorf("the hole remains in %+v: %v", after, err)
 	}
 }

@@ -64,7 +64,7 @@ func eachLoss(test func(p *partition, lost int64, name string, original []byte))
 		for lost := range objects {
 			for variant := range int64(9) {
 				p, names := newNumbered(objects, true)
-				p.expire(Limits{lost * (variant / 3) / 2, -1, -1})
+				p.expire(Limits{Start: lost * (variant / 3) / 2, BeforeMillis: -1, KeepBytes: -1})
 				for _, expired := range names[:p.tier.Start] {
 					delete(p.store.objects, expired)
 				}
@@ -131,7 +131,7 @@ func TestRetentionPassesALostObjectOnlyInItsTime(t *testing.T) {
 	p, names := newNumbered(5, true)
 	delete(p.store.objects, names[4])
 	for _, step := range []struct{ before, start int64 }{{2, 2}, {4000, 4}, {5000, 4}, {5001, 5}} {
-		p.expire(Limits{0, step.before, -1})
+		p.expire(Limits{BeforeMillis: step.before, KeepBytes: -1})
 		if p.tier.Start != step.start {
 			t.Errorf("%+v leaves %+v", step, p.tier)
 		}

@@ -310,6 +310,17 @@ func (m *MemoryFS) Stat(path string) (fs.FileInfo, error) {
 	return info, err
 }
 
+// SetModTime implements FS.
+func (m *MemoryFS) SetModTime(path string, t time.Time) error {
+	return m.do(OpStat, path, func() error {
+		n, err := m.find(path)
+		if err == nil && n.file != nil {
+			n.file.modified = t
+		}
+		return err
+	})
+}
+
 // SyncDir implements FS.
 func (m *MemoryFS) SyncDir(path string) error {
 	return m.do(OpSyncDir, path, func() error {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+	"time"
 )
 
 const (
@@ -144,6 +145,10 @@ func (o osFS) Stat(path string) (fs.FileInfo, error) {
 	}
 	info, err := os.Stat(name)
 	return info, withSentinel(err)
+}
+
+func (o osFS) SetModTime(path string, t time.Time) error {
+	return o.withPath("chtimes", path, func(name string) error { return os.Chtimes(name, time.Time{}, t) })
 }
 
 func (o osFS) SyncDir(path string) error {

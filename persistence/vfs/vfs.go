@@ -9,6 +9,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"time"
 )
 
 // Errors that callers test with errors.Is, whatever file system they use. The OS file system wraps
@@ -43,6 +44,8 @@ type FS interface {
 	List(path string) ([]string, error)
 	// Stat returns the size and the kind of a file.
 	Stat(path string) (fs.FileInfo, error)
+	// SetModTime sets a file's time of modification. A crash may undo that.
+	SetModTime(path string, t time.Time) error
 	// SyncDir makes the entries of a directory durable: files created, renamed or removed in it.
 	SyncDir(path string) error
 	// Usage returns the size of the disk and its free space, in bytes.

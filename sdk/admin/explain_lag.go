@@ -58,6 +58,10 @@ func (b *partitionBacklog) lossEvidence() string {
 		return fmt.Sprintf("In %s unread records were last deleted %s ago.", b.partitionRef, spanText(b.measured.Lost))
 	case retention > 0 && b.verdict.Pace == progress.Paused:
 		return fmt.Sprintf("%s keeps records for %s, and the group pauses for %s.", b.partitionRef, spanText(retention), spanText(b.offset.Pause))
+	case retention > 0 && b.readableFor() > retention:
+		return fmt.Sprintf("%s keeps records for %s, and one has waited for %s. "+
+			"If nobody has set retention.ms, the group holds its records until a disk is short of space.",
+			b.partitionRef, spanText(retention), spanText(b.readableFor()))
 	case retention > 0 && b.readableFor() > retention/2:
 		return fmt.Sprintf("%s keeps records for %s, and one has waited for %s.", b.partitionRef, spanText(retention), spanText(b.readableFor()))
 	}

@@ -27,6 +27,8 @@ type History struct {
 	NewestEpoch func(p *Partition) int32
 	// ClockAhead is the furthest that a node's clock ever was ahead of its clients'.
 	ClockAhead time.Duration
+	// DiskWasShort is set once a disk was filled, which lets retention go by timestamps alone.
+	DiskWasShort bool
 	// ClockBehind is the furthest that one ever was behind.
 	ClockBehind time.Duration
 	// Queue has the jobs, in worlds with share groups.
@@ -79,6 +81,8 @@ type Batch struct {
 	Producer  int64 // -1: not idempotent
 	Epoch     int16
 	Sequence  int32
+	// Built is when a producer built the batch, in milliseconds; 0 for other clients.
+	Built int64
 	// LeaderAckOnly: the batch was sent with acks=1, and its acknowledgement may cover only the
 	// leader's copy.
 	LeaderAckOnly bool

@@ -163,6 +163,14 @@ func (h *History) checkSequences(p *Partition, found []Found, damaged bool) {
 	}
 }
 
+// agesFrom returns the earliest time from which retention may count the age of a batch.
+func (h *History) agesFrom(b *Batch) int64 {
+	if h.DiskWasShort {
+		return b.Time
+	}
+	return max(b.Time, b.Built-h.ClockBehind.Milliseconds()-1)
+}
+
 // checkRetention checks that every missing record was old enough, beyond the size limit, or deleted
 // on request.
 func (h *History) checkRetention(p *Partition, start, high int64, found []Found, nowMillis int64) {
@@ -188,12 +196,17 @@ func (h *History) checkRetention(p *Partition, start, high int64, found []Found,
 		return
 	}
 	for o := max(p.deleteRequestedTo, 0); o < start; o++ {
-		if at := p.batchAt(o); at != nil && !at.mayBeLost && at.batch.Time > nowMillis+h.ClockAhead.Milliseconds()-t.RetentionMillis {
+		at := p.batchAt(o)
+		if at == nil || at.mayBeLost {
+			continue
+		}
+		if since := h.agesFrom(at.batch); since > nowMillis+h.ClockAhead.Milliseconds()-t.RetentionMillis {
 			// The size may have deleted one from the future, before the age has deleted later ones.
 			if at.batch.Time > nowMillis+h.ClockAhead.Milliseconds() && t.RetentionBytes >= 0 && p.bytesAfter(o, high) >= t.RetentionBytes {
 				continue
 			}
-			h.Fail(DeletedOnPurpose, "%s: offset %d is gone after %d ms, retention.ms is %d.", p, o, nowMillis-at.batch.Time, t.RetentionMillis)
+			h.Fail(DeletedOnPurpose, "%s: offset %d is gone after %d ms, retention.ms is %d.",
+				p, o, nowMillis-since, t.RetentionMillis)
 			return
 		}
 	}

@@ -381,6 +381,8 @@ if err != nil || n == 0 {
 if planted.Is("retention-one-more") {
 	n = min(n+1, len(l.layout.segments))
 `},
+	{"persistence/log/retention.go", `r.ByArrival && arrival.After(newest),`,
+		`r.ByArrival && arrival.After(newest) && !planted.Is("arrival-ignored"),`},
 	{"persistence/log/walk.go", `if sum != crc {`, `if sum != crc && !planted.Is("no-checksum-at-recovery") {`},
 	{"persistence/record/inspect.go", `s := OpenStream(b, most)`, `
 if planted.Is("records-unread") {

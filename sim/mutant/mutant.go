@@ -105,6 +105,7 @@ var All = []Mutant{
 	{"directories-unsynced", 1, "No directory of a log is ever synced."},
 	{"no-checksum-at-recovery", 1, "Recovery of a log accepts torn batches."},
 	{"index-off-by-one", 1, "A read begins one index entry too far."},
+	{"arrival-ignored", 1, "Retention deletes a record that has just arrived, for its old timestamp."},
 	{"retention-one-more", 1, "Retention deletes one segment too many."},
 	{"producers-forgotten", 1, "The producers' state is not rebuilt from the log."},
 	{"hole-left", 1, "After a batch that a full disk has refused, the batches in flight get OUT_OF_ORDER_SEQUENCE_NUMBER."},

@@ -155,7 +155,7 @@ func (p *producer) requestTimeout() time.Duration {
 // newBatch builds the next batch for a partition.
 func (p *producer) newBatch(l *partitionWriter) *sentBatch {
 	b := check.Batch{Client: p.name, Partition: l.partition, Count: 1 + int32(p.chance.IntN(max(p.spec.Records, 1))),
-		Time: p.world.Millis() + int64(p.spec.AheadMillis), Producer: -1,
+		Time: p.world.Millis() + int64(p.spec.AheadMillis), Built: p.world.Millis(), Producer: -1,
 		Epoch: -1, Sequence: -1, LeaderAckOnly: p.spec.Acks == 1 && !p.topic.SingleReplica()}
 	if p.spec.Idempotent {
 		b.Producer = p.id

@@ -36,7 +36,7 @@ func TestRepairAndExplicitPlacements(t *testing.T) {
 			t.Errorf("%+v is moving", p)
 		}
 	}
-	c.awaitLog("rack repair: spreading replicas over racks")
+	c.awaitLog("rack repair: adding replicas, or spreading them over racks")
 
 	t.Log("a balance takes its moves over, and moves the explicit placement too")
 	c.expect("admin", "cluster balance --throttle 100MiB", 0)

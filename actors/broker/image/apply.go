@@ -90,6 +90,8 @@ func (d *Draft) apply(r message.MetadataRecord) error {
 		return d.setIDName(r)
 	case *message.ShortLivedRecord:
 		return d.setShortLived(r)
+	case *message.AwaitsReplicasRecord:
+		return d.setAwaitsReplicas(r)
 	case *message.DeletionClockRecord:
 		d.image.deletionClock = r.Millis
 	case *message.ConfigRecord:
@@ -397,4 +399,12 @@ func unshare[V any](m *sorted.Map[V], copied *bool) {
 	if !*copied {
 		*m, *copied = m.Copy(), true
 	}
+}
+
+func (d *Draft) setAwaitsReplicas(r *message.AwaitsReplicasRecord) error {
+	t, err := d.topic(r.ID)
+	if err == nil {
+		t.AwaitsReplicas = r.IsSet
+	}
+	return err
 }

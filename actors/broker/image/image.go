@@ -102,6 +102,8 @@ type Topic struct {
 	Deletions []message.Deletion
 	// IsShortLived is set for a deleted topic that was young at its deletion.
 	IsShortLived bool
+	// AwaitsReplicas is as in message.AwaitsReplicasRecord.
+	AwaitsReplicas bool
 	// IDName is the only name under which clients see ID; empty: any. See PublicID.
 	IDName string
 	// otherID is the public id if that differs from ID, and else zero.

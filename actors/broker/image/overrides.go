@@ -88,7 +88,23 @@ func (i *Image) SpansRacks(nodes []message.NodeID, least int) bool {
 
 // MinInSync returns what the ISR of a partition needs on the node with these layers.
 func (i *Image) MinInSync(t *Topic, p *Partition, l setting.Layers) setting.InSync {
-	return l.MinInSync(i.Config(message.ResourceTopic, t.Name), p.ReplicationFactor())
+	own := i.Config(message.ResourceTopic, t.Name)
+	least := l.MinInSync(own, p.ReplicationFactor())
+	// Any two of three replicas in three racks are in two racks anyway.
+	mayShareRack := least.Replicas > 1 && len(p.Replicas) > setting.DefaultReplicas
+	if mayShareRack && l.ImpliesRacks(own) && i.canSpareRack(p) {
+		least.Racks = 2
+	}
+	return least
+}
+
+// canSpareRack reports whether the replicas are in three racks, before and after a reassignment.
+func (i *Image) canSpareRack(p *Partition) bool {
+	spans := func(without []message.NodeID) bool {
+		isLeftOut := func(n message.NodeID) bool { return slices.Contains(without, n) }
+		return i.SpansRacks(slices.DeleteFunc(slices.Clone(p.Replicas), isLeftOut), 3)
+	}
+	return spans(p.Adding) && spans(p.Removing)
 }
 
 // TopicConfig returns a topic's effective config on the node with these layers.

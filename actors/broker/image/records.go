@@ -54,6 +54,9 @@ func (t *Topic) records(to []message.MetadataRecord) []message.MetadataRecord {
 	if t.IsShortLived {
 		to = append(to, &message.ShortLivedRecord{ID: t.ID})
 	}
+	if t.AwaitsReplicas {
+		to = append(to, &message.AwaitsReplicasRecord{ID: t.ID, IsSet: true})
+	}
 	if t.IDName != "" {
 		to = append(to, &message.IDNameRecord{ID: t.ID, Name: t.IDName})
 	}

@@ -75,6 +75,9 @@ func (t *task) createTopic(n *message.NewTopic, r *message.TopicCreated, room *i
 		partition.LeaderEpoch = max(partition.LeaderEpoch, firstEpoch)
 		t.collect(partition)
 	}
+	if t.awaitsReplicas(n, len(placed[0])) {
+		t.collect(&message.AwaitsReplicasRecord{ID: r.ID, IsSet: true})
+	}
 	r.Configs = sortConfigs(configs)
 	for _, c := range r.Configs {
 		t.collect(&message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceTopic, Name: n.Name}, Key: c.Name, Value: c.Value})
@@ -195,7 +198,7 @@ func (t *task) assignReplicas(n *message.NewTopic, room *int) ([][]message.NodeI
 // defaultReplicationFactor returns default.replication.factor. Unless an operator has set it, it
 // does not exceed the nodes that take replicas.
 func (t *task) defaultReplicationFactor() int {
-	s, _ := setting.Lookup(setting.OfBroker, "default.replication.factor")
+	s, _ := setting.Lookup(setting.OfBroker, defaultFactorSetting)
 	count := int(t.layers().Number(s.Name))
 	if t.layers().Resolve(s, nil).Source == setting.FromDefault {
 		return max(1, min(count, t.image().UncordonedCount()))

@@ -216,6 +216,8 @@ func (p *play) record(r message.MetadataRecord) string {
 	case *message.PartitionRecord:
 		return fmt.Sprintf("partition %s:%d leader=%d epoch=%d/%d replicas=%v isr=%v", p.names[r.Partition.Topic], r.Partition.Index,
 			r.Leader, r.LeaderEpoch, r.PartitionEpoch, r.Replicas, r.ISR) + others(r)
+	case *message.AwaitsReplicasRecord:
+		return fmt.Sprintf("%s awaits replicas: %t", p.names[r.ID], r.IsSet)
 	case *message.TopicRemoved:
 		return "removed " + p.names[r.ID]
 	case *message.ConfigRecord:

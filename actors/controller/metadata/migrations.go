@@ -1,6 +1,8 @@
 package metadata
 
 import (
+	"slices"
+
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 )
@@ -8,7 +10,7 @@ import (
 // riseRecords returns the records that migrate the metadata to a higher feature level, and record
 // that level. They must be committed in one entry, since each migration reads the level before.
 func riseRecords(img *image.Image, to message.Level) []message.MetadataRecord {
-	records := append(featureRecords(img, to), editionRecords(img)...)
+	records := slices.Concat(featureRecords(img, to), editionRecords(img), loneNodeRecords(img, to))
 	return append(records, &message.FeatureRecord{Name: message.LevelFeature, Level: int16(to)})
 }
 

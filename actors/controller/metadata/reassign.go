@@ -46,6 +46,10 @@ func (t *task) reassign(a *message.Reassignment, keep, isExplicit bool) message.
 		return problem
 	}
 	r.next.Placement = placementOfMove(r.was.Placement, a.Replicas == nil, isExplicit)
+	cancelsGrowth := a.Replicas == nil && isGrowing(r.was)
+	if topic.AwaitsReplicas && (cancelsGrowth || len(target) != len(origin)) {
+		t.collect(&message.AwaitsReplicasRecord{ID: topic.ID})
+	}
 	return r.moveReplicas(origin, target)
 }
 

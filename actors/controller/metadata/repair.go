@@ -25,7 +25,8 @@ const (
 )
 
 // RepairRacks is due once a second. It moves replicas, by ordinary reassignments, until every
-// partition is as even over the racks as the nodes allow. RepairProgress answers it.
+// partition is as even over the racks as the nodes allow. It also adds the replicas that topics
+// await (default_replicas.go). RepairProgress answers it.
 //
 // A leader of the quorum begins with the zero value, and passes the same one each time. It holds
 // only times and the results of the last search: the moves in progress are marked in the metadata.
@@ -43,6 +44,8 @@ type RepairRacks struct {
 	// scannedIndex and scannedNodes are the image and the receiving nodes of that scan.
 	scannedIndex int64
 	scannedNodes []message.NodeID
+	// unmarkedIndex is the last image in which no topic awaited replicas.
+	unmarkedIndex int64
 }
 
 // RepairProgress answers RepairRacks.
@@ -71,6 +74,7 @@ func (r *RepairRacks) step(t *task) *RepairProgress {
 		r.scanIfDue(t, receivers)
 		progress.Started = r.startMoves(t, receivers)
 	}
+	progress.Started += r.growMarked(t)
 	progress.Moving = len(r.moving) - progress.Cancelled
 	progress.Waiting = len(r.waiting)
 	return progress
@@ -96,7 +100,8 @@ func (r *RepairRacks) reviewMoves(t *task, isEnabled bool) (cancelled int) {
 		topic, p := t.image().Partition(id)
 		// A new replica that is in sync or eligible may be one of few with acknowledged records.
 		isNeeded := len(intersect(p.Adding, slices.Concat(p.ISR, p.ELR, p.LastKnownELR))) > 0
-		if isNeeded || isEnabled && !slices.ContainsFunc(p.Adding, r.nodes.isLost) && improvesRacks(t.image(), p) {
+		helps := isGrowing(p) || isEnabled && improvesRacks(t.image(), p)
+		if isNeeded || helps && !slices.ContainsFunc(p.Adding, r.nodes.isLost) {
 			continue
 		}
 		origin := except(p.Replicas, p.Adding...)

@@ -61,6 +61,12 @@ type CreationFollower interface {
 	TopicsCreated(now time.Time, names []string) Effects
 }
 
+// DamageFollower is a state machine that makes up for records which its replay has lacked.
+type DamageFollower interface {
+	// DamageSkipped is called during the replay, in the place of a damaged range.
+	DamageSkipped(now time.Time)
+}
+
 // Limited is a state machine whose size counts towards a limit of the node.
 type Limited interface {
 	// Bytes estimates the memory of the state.

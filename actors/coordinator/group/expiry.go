@@ -117,19 +117,28 @@ func (k *committedOffsets) rangeAnswered(ask rangeAsk, answer any) (isLast bool)
 	return k.ranges.unanswered == 0
 }
 
-// offsetExpiry is when an offset expires. While it is in use that is in a far future.
-func (k *committedOffsets) offsetExpiry(o *Group, topic string, is offset) time.Time {
-	from := time.UnixMilli(is.commitTime)
+// unusedSince returns when a group last used an offset, unless it still does.
+func (o *Group) unusedSince(topic string, is offset) (since time.Time, isInUse bool) {
+	since = time.UnixMilli(is.commitTime)
 	switch {
-	case o.hasMemberEpochs() && o.subscribes(topic), o.isOfRedrive():
-		return from.Add(1 << 62)
-	case o.hasMemberEpochs() && o.stateSince.After(from):
-		from = o.stateSince
+	case o.hasMemberEpochs() && o.subscribes(topic):
+		return since, true
+	case o.hasMemberEpochs() && o.stateSince.After(since):
+		return o.stateSince, false
 	case o.hasMemberEpochs(), o.protocolType == "":
-	case o.state == empty && o.stateSince.After(from):
-		from = o.stateSince
+	case o.state == empty && o.stateSince.After(since):
+		return o.stateSince, false
 	case o.state == empty:
 	case o.protocolType != consumerProtocol, o.state != stable, o.subscribes(topic):
+		return since, true
+	}
+	return since, false
+}
+
+// offsetExpiry is when an offset expires. While it is in use that is in a far future.
+func (k *committedOffsets) offsetExpiry(o *Group, topic string, is offset) time.Time {
+	from, isInUse := o.unusedSince(topic, is)
+	if isInUse || o.isOfRedrive() {
 		return from.Add(1 << 62)
 	}
 	if promoted := is.expireTime - copiedExpiry; promoted > 0 {

@@ -107,6 +107,7 @@ var (
 	_ brain.StateMachine     = (*Groups)(nil)
 	_ brain.HeartbeatHolder  = (*Groups)(nil)
 	_ brain.CreationFollower = (*Groups)(nil)
+	_ brain.DamageFollower   = (*Groups)(nil)
 )
 
 // Count is the number of groups.
@@ -136,6 +137,7 @@ func (g *Groups) Decide(now time.Time, from Caller, ask any) (out Effects, ok bo
 	case *message.WriteTxnMarker:
 		g.offsets.writeTxnMarker(from, m)
 	case *message.FetchOffsets:
+		g.offsets.startLost(now, m)
 		g.offsets.checkAndFetchOffsets(&heldFetch{from: from, request: m})
 	case *message.GroupStarted:
 		g.offsets.storeFirstFetches(now, m)
@@ -147,6 +149,8 @@ func (g *Groups) Decide(now time.Time, from Caller, ask any) (out Effects, ok bo
 		g.reply(from, g.listGroups(m))
 	case *message.ListCommitted:
 		g.reply(from, g.offsets.listCommitted(now, m))
+	case *message.ListGroupHolds:
+		g.reply(from, g.offsets.listHolds(now, m))
 	case *message.DescribeGroups:
 		g.reply(from, g.describeGroups(now, m))
 	default:
@@ -175,6 +179,8 @@ func (g *Groups) HandleAnswer(now time.Time, ref, answer any) Effects {
 		g.offsets.epochStartFound(ref, answer)
 	case firstFetchWatch:
 		g.offsets.continueFetch(ref.fetch)
+	case logStartAsk:
+		g.offsets.logStartFound(ref, answer)
 	case rangeAsk:
 		if g.offsets.rangeAnswered(ref, answer) {
 			g.applyRetention(now)

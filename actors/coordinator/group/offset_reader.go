@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
-// watchTimeout is how long a FetchOffsets waits for a leader to watch for the first fetches.
+// watchTimeout is how long a FetchOffsets waits for a leader's watch or log start.
 const watchTimeout = time.Second
 
 // tenureOf returns a number other than 0 for a member's assignment in a generation or an epoch.
@@ -127,4 +127,46 @@ func (r *offsetReader) watchFirstFetches(fetch *heldFetch, answer *message.Offse
 				message.ReadPosition{Partition: id, LeaderEpoch: p.LeaderEpoch, Tenure: tenure})
 		}
 	}
+}
+
+// logStartAsk refers to the request for the log start of a partition that a group starts there.
+type logStartAsk struct {
+	fetch *heldFetch
+	at    groupPartition
+	// order identifies the start.
+	order int64
+}
+
+// findLogStarts asks the leaders where the partitions begin that the reader starts at the
+// beginning. Below the log start, a client would go to the end.
+func (r *offsetReader) findLogStarts(fetch *heldFetch, answer *message.OffsetsFetched) {
+	for _, t := range answer.Topics {
+		for _, f := range t.Offsets {
+			is := r.group.offsets[t.Topic][f.Partition]
+			if f.Offset < 0 || is.start != youngPartition {
+				continue
+			}
+			id, p := r.cluster.Partition(t.Topic, f.Partition)
+			if p == nil || p.Leader == message.NoNode {
+				continue
+			}
+			fetch.unanswered++
+			r.effects.Asks = append(r.effects.Asks, brain.Ask{To: message.PartitionAt(p.Leader, id),
+				Ref:     logStartAsk{fetch, groupPartition{r.group.name, t.Topic, f.Partition}, is.order},
+				Message: &message.FindEpochStart{Epoch: message.BeforeAllEpochs, LeaderEpoch: p.LeaderEpoch},
+				Timeout: watchTimeout})
+		}
+	}
+}
+
+// logStartFound moves a start to the log start. That is not stored, since every fetch asks again.
+func (k *committedOffsets) logStartFound(ask logStartAsk, answer any) {
+	m, _ := answer.(*message.EpochStartFound)
+	if o, at := k.byName[ask.at.group], ask.at; o != nil && m != nil && m.Code == message.OK {
+		if is := o.offsets[at.topic][at.partition]; is.start == youngPartition && is.order == ask.order {
+			is.offset = m.Offset
+			o.setOffset(at.topic, at.partition, is)
+		}
+	}
+	k.continueFetch(ask.fetch)
 }

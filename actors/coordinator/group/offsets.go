@@ -22,6 +22,8 @@ type committedOffsets struct {
 	lastCommit int64
 	// ranges describes the logs in which offsets are overdue.
 	ranges logRanges
+	// doubtedUntil is the end of the time in which a missing offset may be one that damage has taken.
+	doubtedUntil time.Time
 }
 
 // offset is a committed offset, or a start.

@@ -24,7 +24,7 @@ type heldFetch struct {
 	// unanswered counts its offsetChecks and watches without an answer.
 	unanswered int
 	failed     bool
-	// isWatched is set once the watches for first fetches were asked for.
+	// isWatched is set once the watches for first fetches and the log starts were asked for.
 	isWatched bool
 }
 
@@ -46,6 +46,7 @@ func (k *committedOffsets) checkAndFetchOffsets(fetch *heldFetch) {
 	if !fetch.isWatched {
 		fetch.isWatched = true
 		reader.watchFirstFetches(fetch, answer)
+		reader.findLogStarts(fetch, answer)
 	}
 	for _, t := range answer.Topics {
 		for _, f := range t.Offsets {

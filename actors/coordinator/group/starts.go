@@ -28,7 +28,8 @@ const (
 	// firstFetch is where a member began to read. It counts for later tenures, and only once the
 	// group has committed anything.
 	firstFetch
-	// youngPartition is the beginning of a partition that is younger than the subscription.
+	// youngPartition is the beginning of a partition that is younger than the subscription, or whose
+	// offset may be lost. It follows the log start.
 	youngPartition
 )
 

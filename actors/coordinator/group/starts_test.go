@@ -16,6 +16,7 @@ type safeWorld struct {
 	member     string
 	generation int32
 	hasRoom    bool
+	logStart   int64
 }
 
 var memberClient = message.NewClientKey("/h", "c")
@@ -79,6 +80,10 @@ func (w *safeWorld) wantOffsets(client message.ClientKey, begin int64, want ...i
 	asks := w.asks
 	w.asks = nil
 	for _, a := range asks {
+		if _, is := a.Message.(*message.FindEpochStart); is {
+			w.took(w.groups.HandleAnswer(w.now, a.Ref, &message.EpochStartFound{Offset: w.logStart}))
+			continue
+		}
 		w.took(w.groups.HandleAnswer(w.now, a.Ref, &message.FirstFetchesWatched{}))
 		started := &message.GroupStarted{Group: "g", Positions: a.Message.(*message.WatchFirstFetches).Partitions}
 		for i := range started.Positions {

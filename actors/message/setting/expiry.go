@@ -10,16 +10,18 @@ import (
 
 // Expiry is by which age a topic deletes records. The zero value deletes none.
 type Expiry struct {
-	millis                 int64
-	deletes, logAppendTime bool
+	millis             int64
+	deletes, byArrival bool
 }
 
-// Expiry returns that of the topic.
-func (t *Topic) Expiry() Expiry { return Expiry{t.RetentionMillis, t.CleanupDelete, t.LogAppendTime} }
+// Expiry returns the topic's limit of age.
+func (t *Topic) Expiry() Expiry {
+	return Expiry{t.RetentionMillis, t.CleanupDelete, t.LogAppendTime || t.AgesByArrival}
+}
 
 // OnArrival reports whether a batch with this largest timestamp has expired when it arrives.
 func (e Expiry) OnArrival(timestamp, arrivalMillis int64) bool {
-	if timestamp < 0 || e.logAppendTime {
+	if timestamp < 0 || e.byArrival {
 		timestamp = arrivalMillis
 	}
 	return e.deletes && protocol.ExpiresOnArrival(arrivalMillis-timestamp, e.millis)

@@ -34,3 +34,8 @@ func (l Layers) MinInSync(own map[string]string, replicas int) InSync {
 		Racks:    min(int(number(l.value(OfTopic, MinInsyncRacks, own))), replicas),
 	}
 }
+
+// ImpliesRacks reports whether a topic's min.insync.racks depends on where its replicas are.
+func (l Layers) ImpliesRacks(own map[string]string) bool {
+	return l.Bool(Safeguards) && !topicValues{own, l}.isChosen(MinInsyncRacks)
+}

@@ -35,6 +35,15 @@ func (v topicValues) compacts() bool {
 	return slices.Contains(Elements(v.text("cleanup.policy")), "compact")
 }
 
+// isChosen reports whether the topic or a broker's setting gives a value.
+func (v topicValues) isChosen(name string) bool {
+	if _, isOwn := v.own[name]; isOwn {
+		return true
+	}
+	s, _ := Lookup(OfTopic, name)
+	return slices.ContainsFunc(s.Synonyms, func(n Synonym) bool { return v.layers.IsSet(n.Name) })
+}
+
 // localLimit returns local.retention.UNIT, or retention.UNIT if it stands for that.
 func (v topicValues) localLimit(unit string) int64 {
 	if local := number(v.text("local.retention." + unit)); local != sameAsTotal {

@@ -121,6 +121,7 @@ func TestTopicFrom(t *testing.T) {
 		TimestampAfterMaxMillis: 3600000, Compression: "producer", GzipLevel: -1, Lz4Level: 9, ZstdLevel: 3,
 		FlushMessages: 1<<63 - 1, FlushMillis: 1<<63 - 1, IndexIntervalBytes: 4096, FileDeleteDelayMillis: 60000,
 		DeleteRetentionMillis: 86400000, MinCleanableDirtyRatio: 0.5, MaxCompactionLagMillis: 1<<63 - 1, ProducerExpiry: 24 * time.Hour, VerifyTransactions: true, CleanerBackoff: 15 * time.Second}
+	want.AgesByArrival = true
 	if got != want {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
@@ -174,5 +175,18 @@ func TestEverySettingOfKafkaIsKnown(t *testing.T) {
 		if _, ok := Lookup(OfBroker, name); !ok && !KafkaOnly(name) {
 			t.Errorf("%s is neither in the table nor in kafkaOnly", name)
 		}
+	}
+}
+
+func TestGroupsHoldOnlyTheBuiltInRetention(t *testing.T) {
+	for _, name := range []string{"", "log.retention.hours", "log.retention.minutes", "log.retention.ms"} {
+		l := Layers{Static: NewValues(map[string]string{name: "168"})}
+		if TopicFrom(nil, l).HeldByGroups != (name == "") {
+			t.Errorf("%q: wrong hold", name)
+		}
+	}
+	off := TopicFrom(nil, Layers{Static: NewValues(map[string]string{Safeguards: "false"})})
+	if off.HeldByGroups || off.AgesByArrival || TopicFrom(map[string]string{"retention.ms": "1"}, Layers{}).HeldByGroups {
+		t.Error("a hold applies without safeguards, or to a topic's own retention")
 	}
 }

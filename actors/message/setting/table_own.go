@@ -8,6 +8,7 @@ var topicOwn = []Setting{
 	{Name: MinInsyncRacks, Type: Int, Default: "1", Min: 1, MinSet: true, Synonyms: []Synonym{{Name: MinInsyncRacks}}, TroupeOnly: true,
 		Doc: "Minimum number of racks with an in-sync replica. With fewer, writes with acks=all are refused. " +
 			"A partition with fewer replicas needs a rack for each. A node without broker.rack is in none. " +
+			"Unless it is set, a partition in three racks that needs two in-sync replicas needs two racks. " +
 			"See docs/operate/racks.md."},
 	{Name: "deletion.protection", Type: Boolean, Default: "false", TroupeOnly: true,
 		Doc: "Whether requests to delete the topic, delete its records or purge its stream are refused. " +

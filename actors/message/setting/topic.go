@@ -53,6 +53,10 @@ type Topic struct {
 	CleanerBackoff time.Duration
 	// TakesDeadLetters: share groups may write their dead letters to the topic.
 	TakesDeadLetters bool
+	// AgesByArrival: a record's age counts from the later of its timestamp and its arrival.
+	AgesByArrival bool
+	// HeldByGroups: nobody has chosen RetentionMillis, so it spares what consumer groups still need.
+	HeldByGroups bool
 }
 
 // TopicFrom resolves a topic's overrides and a broker's layers. The values must have been checked.
@@ -65,6 +69,7 @@ func TopicFrom(own map[string]string, l Layers) Topic {
 	if !l.Bool("log.cleaner.enable") {
 		backoff = -1
 	}
+	hasSafeguards := l.Bool(Safeguards)
 	return Topic{
 		CleanupCompact:           slices.Contains(policy, "compact"),
 		CleanupDelete:            slices.Contains(policy, "delete"),
@@ -104,6 +109,8 @@ func TopicFrom(own map[string]string, l Layers) Topic {
 		Schemas:                  schemaValidationFrom(own),
 		Remote:                   values.remote(),
 		TakesDeadLetters:         isTrue(text(DeadLetterTarget)),
+		AgesByArrival:            hasSafeguards,
+		HeldByGroups:             hasSafeguards && !values.isChosen("retention.ms"),
 	}
 }
 

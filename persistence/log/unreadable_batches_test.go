@@ -3,7 +3,6 @@ package log
 import (
 	"encoding/binary"
 	"testing"
-	"time"
 
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/record"
@@ -23,85 +22,6 @@ func unreadableBatch(t *testing.T, base int64) record.Batch {
 	copy(b[record.HeaderSize:], "no record")
 	b.UpdateChecksum()
 	return b
-}
-
-// deleteChecked runs TimestampChecks until there are no more, and then deletes.
-func deleteChecked(t *testing.T, l *Log, r Retention, now time.Time) (read int64) {
-	t.Helper()
-	for {
-		d, err := l.TimestampCheck(r, now)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if d == nil {
-			break
-		}
-		read += d.Bytes()
-		if err := d.Read(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if _, err := l.DeleteOld(r, now); err != nil {
-		t.Fatal(err)
-	}
-	return read
-}
-
-func TestRetentionTrustsRecordsAndNotHeaders(t *testing.T) {
-	now := epoch0
-	fs := vfs.Memory(vfs.MemoryOptions{Now: func() time.Time { return now }})
-	l, _ := mustOpen(t, Options{FS: fs, Config: small(1000)})
-	week, old := Retention{Age: 7 * 24 * time.Hour, Bytes: -1, Below: 1 << 40}, epoch0.Add(-8*24*time.Hour).UnixMilli()
-	add := func(b record.Batch) {
-		if err := l.Append(b, now); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for i := range int64(20) { // new records, and one batch in each segment with its header
-		add(withMaxTimestamp(batchOf(t, 2*i, 0, record.Codec(i%5), 100, old, epoch0.UnixMilli()), old))
-	}
-	if n, err := l.DeleteOld(week, now); n != 0 || err != nil {
-		t.Fatalf("%d segments of fresh records were deleted: %v", n, err)
-	}
-	if read := deleteChecked(t, l, week, now); l.Start() != 0 || read == 0 || read > 2000 {
-		t.Fatalf("the log starts at %d, %d of %d bytes were read", l.Start(), read, l.Bytes())
-	}
-	if at, _, err := l.NextDeletion(week.Age); err != nil || at.Before(epoch0.Add(week.Age)) {
-		t.Errorf("due at %v: %v", at, err)
-	}
-	for i := range int64(20) { // old records that are imported now
-		add(batchOf(t, 40+i, 0, record.None, 100, old))
-	}
-	now = epoch0.Add(week.Age + time.Second)
-	if read := deleteChecked(t, l, week, now); l.Start() != l.End() || read != 0 {
-		t.Errorf("a week later the log starts at %d of %d, %d bytes were read", l.Start(), l.End(), read)
-	}
-	for i := range int64(20) {
-		add(batchOf(t, 60+i, 0, record.None, 100, old))
-	}
-	if read := deleteChecked(t, l, week, now); l.Start() != l.End() || read == 0 {
-		t.Errorf("just imported old records stay from %d to %d, %d bytes were read", l.Start(), l.End(), read)
-	}
-}
-
-// Retention reads no records of a log that is only appended to.
-func TestRetentionReadsNoRecordsOfOrdinaryLogs(t *testing.T) {
-	now := epoch0
-	fs := vfs.Memory(vfs.MemoryOptions{Now: func() time.Time { return now }})
-	l, _ := mustOpen(t, Options{FS: fs, Config: small(1000)})
-	hour := Retention{Age: time.Hour, Bytes: -1, Below: 1 << 40}
-	for i := range int64(300) {
-		if err := l.Append(batchOf(t, i, 0, record.None, 100, now.UnixMilli()-3), now); err != nil {
-			t.Fatal(err)
-		}
-		now = now.Add(time.Minute)
-		if deleteChecked(t, l, hour, now) > 0 {
-			t.Fatalf("records were read at %d", i)
-		}
-	}
-	if kept := l.End() - l.Start(); kept < 59 || kept > 80 {
-		t.Errorf("%d records of an hour are kept", kept)
-	}
 }
 
 // Unreadable batches are skipped, counted, and reported once.
