@@ -219,7 +219,7 @@ func (p *Partition) logOpened(c stage.Context, f *openedLog) {
 		!p.mustRewind() && !(copyLeader{p}).mayHaveToAbort() && !(p.replica.Leads() && p.localLog().hasQueues(c)) &&
 		p.repairs.idle() && p.replica.SyncedEnd() == p.log.End() &&
 		!(p.compaction.compacts(p.replica.Leadership()) && p.log.HasDirty()) {
-		p.sweepAndClose(c)
+		p.sweepAndClose(c, out)
 		return
 	}
 	p.serveOpened(c, out)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
 )
@@ -167,11 +168,14 @@ func (p *Partition) sweep(c stage.Context) (done bool) {
 }
 
 // sweepAndClose sweeps a log that was opened only for that, and closes it again. No view of it was
-// published, so no reader can be using it.
-func (p *Partition) sweepAndClose(c stage.Context) {
+// published, so no reader can be using it. If it has to stay open, it is served like any other.
+func (p *Partition) sweepAndClose(c stage.Context, opened replica.Effects) {
 	p.waitingRequests = nil
 	if done := p.sweep(c); !done || p.viewPublished || p.commits.flushedTo < p.log.End() {
 		// The sweep has changed something that the disk has to sync, or it is to be tried again.
+		if !p.viewPublished {
+			p.serveOpened(c, opened)
+		}
 		return
 	}
 	if err := p.detachLog(c).Close(); err != nil {

@@ -309,8 +309,8 @@ func TestHolesAndMissingObjectsAreErrorsForTheirRange(t *testing.T) {
 	if len(must(p.scan(10))) == 0 {
 		t.Error("the last object has no batches")
 	}
-	first := Limits{Start: 1, BeforeMillis: -1, KeepBytes: -1}
-	if after, _, err := Expire(p.store, &p.tier, nil, first); err != nil || after.Start != 10 {
+	fromOne := Limits{Start: 1, BeforeMillis: -1, KeepBytes: -1}
+	if after, _, err := Expire(p.store, &p.tier, nil, fromOne); err != nil || after.Start != 10 {
 		t.Errorf("the hole remains in %+v: %v", after, err)
 	}
 }

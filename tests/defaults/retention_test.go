@@ -5,6 +5,7 @@ package defaults
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -111,9 +112,20 @@ func TestAHoldEndsWhenTheGroupHasRead(t *testing.T) {
 	wait.Until(t, patience, "the records expire", func() bool { return c.logStart("orders") == 2 })
 }
 
+// withoutReplication removes the settings that every test cluster has, to leave the defaults.
+func withoutReplication(args []string) []string {
+	for _, setting := range []string{"default.replication.factor=1", "min.insync.replicas=2"} {
+		at := slices.Index(args, setting)
+		args = slices.Delete(args, at-1, at+1)
+	}
+	return args
+}
+
 func TestTheTopicsOfALoneNodeGetReplicasOfTheSameAge(t *testing.T) {
 	const age = 3 * 24 * time.Hour
 	c := start(t, 1)
+	c.Nodes[0].Args = withoutReplication(c.Nodes[0].Args)
+	c.restartAfter(0)
 	c.run("topic create orders -p 1")
 	c.writeInSeconds("orders", "a", "b")
 	c.restartAfter(age)
