@@ -5,6 +5,10 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/troupe-broker/troupe/persistence/logview"
+	"github.com/troupe-broker/troupe/persistence/record"
+	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
 func TestOnlyRecentAppendsAreFresh(t *testing.T) {
@@ -30,4 +34,19 @@ func TestOnlyRecentAppendsAreFresh(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestACheckReadsEachByteOnce(t *testing.T) {
+	for _, size := range []int{100, 20_000, 100_000} {
+		l, _ := mustOpen(t, Options{FS: vfs.Memory(vfs.MemoryOptions{}), Config: small(1 << 30)})
+		for i := range int64(30) {
+			if err := l.Append(batchOf(t, i, 0, record.None, size, epoch0.UnixMilli()), epoch0); err != nil {
+				t.Fatal(err)
+			}
+		}
+		damaged, read, err := l.view(logview.Bounds{}).Verify(0, l.End())
+		if len(damaged) > 0 || err != nil || read < l.Bytes() || read > l.Bytes()+30*record.HeaderSize {
+			t.Errorf("batches of %d bytes: %d of %d bytes were read: %v, %v", size, read, l.Bytes(), damaged, err)
+		}
+	}
 }

@@ -145,13 +145,16 @@ type scratch struct {
 	more  []byte
 }
 
-// large returns memory for n bytes, which the next call returns again.
+// large returns memory for n bytes, which the next call may return again.
 func (s *scratch) large(n int64) []byte {
 	if s == nil {
 		return make([]byte, n)
 	}
-	if int64(cap(s.more)) < n {
-		s.more = make([]byte, max(n, blockBytes))
+	if n > blockBytes { // the pool would keep it
+		return make([]byte, n)
+	}
+	if s.more == nil {
+		s.more = make([]byte, blockBytes)
 	}
 	return s.more[:n]
 }
@@ -372,6 +375,8 @@ func (v *view) Verify(from, limit int64) (damaged []logview.Damaged, read int64,
 func (v *view) walkAll(from, limit int64, next func(*walker) (record.Batch, error), each func(record.Batch, *walker) bool,
 	skipped func(logview.Damaged), read *int64) error {
 	limit = min(limit, v.bounds.LogEnd)
+	room := scratchPool.Get().(*scratch)
+	defer scratchPool.Put(room)
 	for i := v.layout.segmentAt(from); i < len(v.layout.segments); i++ {
 		p, err := v.segmentView(i)
 		if err != nil {
@@ -380,6 +385,7 @@ func (v *view) walkAll(from, limit int64, next func(*walker) (record.Batch, erro
 		if p.base >= limit {
 			return nil
 		}
+		p.useScratch(room)
 		w, err := p.walk(p.find.lookup(from), v.layout.rules, blockBytes)
 		if err != nil {
 			return p.readError(err)

@@ -51,6 +51,7 @@ type walker struct {
 	// bytesRead counts the bytes that were read from the file.
 	bytesRead int64
 
+	head     []byte   // the header of a batch that is larger than buf
 	buf      []byte
 	bufStart int64    // position of buf in the file
 	scratch  *scratch // nil: buf has memory of its own when it grows
@@ -167,15 +168,19 @@ func (w *walker) checkedHeader() (record.Batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	base, crc := b.BaseOffset(), b.CRC()
+	if len(b) < b.Size() { // the checksum will replace the buffer
+		w.head = append(w.head[:0], b[:record.HeaderSize]...)
+		b = w.head
+	}
+	crc := b.CRC()
 	sum, err := w.checksum(w.pos, int64(b.Size()))
 	if err != nil {
 		return nil, err
 	}
 	if sum != crc {
-		return nil, invalidBatch(fmt.Sprintf("the checksum of the batch at offset %d does not match", base))
+		return nil, invalidBatch(fmt.Sprintf("the checksum of the batch at offset %d does not match", b.BaseOffset()))
 	}
-	return w.peek(w.pos)
+	return b, nil
 }
 
 // checkedBatch is checkedHeader with the whole batch in the buffer.
@@ -195,6 +200,7 @@ func (w *walker) checkedBatch() (record.Batch, error) {
 }
 
 // checksum computes a batch's checksum block by block, so that a corrupt length takes no memory.
+// It reads no byte twice, and leaves what follows the batch in the buffer.
 func (w *walker) checksum(at, size int64) (uint32, error) {
 	if at >= w.bufStart && at+size <= w.bufStart+int64(len(w.buf)) {
 		return record.Batch(w.buf[at-w.bufStart:][:size]).Checksum(), nil
@@ -202,12 +208,14 @@ func (w *walker) checksum(at, size int64) (uint32, error) {
 	const summed = 21 // the first byte that the checksum covers
 	sum := uint32(0)
 	for pos, end := at+summed, at+size; pos < end; {
-		n := min(blockBytes, end-pos)
-		if err := w.fill(pos, n, n); err != nil {
-			return 0, err
+		if pos < w.bufStart || pos >= w.bufStart+int64(len(w.buf)) {
+			if err := w.fill(pos, w.block, min(blockBytes, end-pos)); err != nil {
+				return 0, err
+			}
 		}
-		sum = crc32.Update(sum, record.Castagnoli, w.buf)
-		pos += int64(len(w.buf))
+		part := w.buf[pos-w.bufStart : min(end-w.bufStart, int64(len(w.buf)))]
+		sum = crc32.Update(sum, record.Castagnoli, part)
+		pos += int64(len(part))
 	}
 	return sum, nil
 }
