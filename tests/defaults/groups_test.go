@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
@@ -98,4 +99,21 @@ func TestARecreatedTopicIsReadFromItsStart(t *testing.T) {
 		before.Close()
 		c.wantNext(c.member(protocol), values...)
 	})
+}
+
+// Java's consumer and librdkafka ask this when the leader epoch has risen, and then seek there.
+func TestThePositionsOfAFormerTopicEndAtTheLogStart(t *testing.T) {
+	c := start(t, 1)
+	c.run("topic create orders -p 1")
+	c.write("orders", 0, "old")
+	c.run("topic delete orders")
+	c.run("topic create orders -p 1")
+	c.write("orders", 0, "a", "b")
+	var request kadm.OffsetForLeaderEpochRequest
+	request.Add("orders", 0, 0)
+	ends, err := c.admin.OffsetForLeaderEpoch(c.ctx, request)
+	c.must(err)
+	if end := ends["orders"][0]; end.Err != nil || end.LeaderEpoch != 0 || end.EndOffset != 0 {
+		t.Errorf("the former epoch ends with %+v", end)
+	}
 }

@@ -64,11 +64,11 @@ func (r *Request) leaderView(c stage.Context, topic string, index, epoch int32, 
 }
 
 // epochEnd returns the largest leader epoch that is at most epoch, and its end offset. It returns
-// (-1, -1) if there is none, or if epoch has not begun. The current leader epoch counts even before
-// it has records.
+// (-1, -1) if epoch has not begun. The current leader epoch counts even before it has records.
 //
-// The disk of a tiered partition may lack the epochs of uploaded records. Such an epoch has ended
-// where the disk begins, at the latest.
+// An epoch below all that the disk has, such as one of an earlier topic of that name or of uploaded
+// records, has ended where the disk begins, as in Kafka. Without that answer a consumer would go to
+// the end of the log.
 func epochEnd(view logview.View, epoch int32) (found int32, end int64) {
 	switch b := view.Bounds(); {
 	case epoch > b.LeaderEpoch:
@@ -77,8 +77,8 @@ func epochEnd(view logview.View, epoch int32) (found int32, end int64) {
 		return epoch, b.LogEnd
 	}
 	found, end = view.EpochEnd(epoch)
-	if b := view.Bounds(); found < 0 && epoch >= 0 && b.Tier != nil {
-		return epoch, b.LogStart
+	if found < 0 && epoch >= 0 {
+		return epoch, view.Bounds().LogStart
 	}
 	return found, end
 }

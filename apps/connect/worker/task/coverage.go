@@ -146,7 +146,7 @@ func (s *receipts) examine(ctx context.Context, r state.Receipt, listed bounds) 
 	request.Add(r.Partition.Topic, r.Partition.Number, skipped)
 	ends, err := s.env.Cluster.Admin.OffsetForLeaderEpoch(ctx, request)
 	end := ends[r.Partition.Topic][r.Partition.Number]
-	log.CopyEnd = end.EndOffset // -1 if all records are newer
+	log.CopyEnd = end.EndOffset // the log start if all records are newer
 	return log, isDenied, fault.Explain(r.Partition.String(), cmp.Or(err, end.Err))
 }
 

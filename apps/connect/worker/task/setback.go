@@ -99,7 +99,11 @@ func (s setbacks) decide(p connect.Partition, log state.Log) state.Verdict {
 	if !isCopy {
 		v = s.offsets.Decide(p, log)
 	}
-	common := min(max(s.offsets.Committed(p), s.restores[p]), log.End)
+	common := s.offsets.Committed(p)
+	if restored := s.restores[p]; restored > log.Start { // an epoch that is gone ends at the log start
+		common = max(common, restored)
+	}
+	common = min(common, log.End)
 	if earlier, isPending := stored.CommonEnd(); isPending {
 		common = min(common, earlier)
 	}
