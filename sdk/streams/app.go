@@ -54,8 +54,8 @@ type Config struct {
 	Retries int
 	// DeadLetters is the topic for records that fail, by default APP.dead-letters.
 	DeadLetters string
-	// LateRecords is the topic for records whose windows are closed. If it is empty they are only
-	// counted.
+	// LateRecords is the topic for records whose windows are closed, by default APP.late-records. If
+	// the user may not create that default, they go to the dead letters.
 	LateRecords string
 	// Replicas is the replication factor of the topics that the application creates. With 0 the
 	// brokers choose it.
@@ -80,6 +80,10 @@ func (c Config) complete(plan *graph.Plan) (Config, error) {
 	c.CommitInterval = cmp.Or(c.CommitInterval, 100*time.Millisecond)
 	c.SessionTimeout = cmp.Or(c.SessionTimeout, 6*time.Second)
 	c.DeadLetters = cmp.Or(c.DeadLetters, plan.App+".dead-letters")
+	if plan.CanHaveLateRecords() {
+		c.LateRecords = cmp.Or(c.LateRecords, plan.App+".late-records")
+	}
+	c.LateRecords = cmp.Or(c.LateRecords, c.DeadLetters)
 	switch {
 	case c.Memory < memoryMin:
 		return c, fmt.Errorf("Config.Memory is %d bytes: give it %d at least", c.Memory, memoryMin)
@@ -91,7 +95,7 @@ func (c Config) complete(plan *graph.Plan) (Config, error) {
 	if _, err := query.ParseAddress(c.Address); err != nil && c.Address != "" {
 		return c, fmt.Errorf("Config.Address cannot be used: %w", err)
 	}
-	for _, topic := range []string{c.DeadLetters, cmp.Or(c.LateRecords, c.DeadLetters)} {
+	for _, topic := range []string{c.DeadLetters, c.LateRecords} {
 		if err := graph.CheckName("a topic", topic); err != nil {
 			return c, err
 		}
@@ -134,7 +138,8 @@ func NewApp(client *sdk.Client, name string, t *Topology, config Config) (*App, 
 	a.runner = runner.New(a.client, plan, runner.Config{BufferBytes: share, FetchBytes: share,
 		CommitInterval: c.CommitInterval, IdleTimeout: c.IdleTimeout, SessionTimeout: c.SessionTimeout, Standbys: c.Standbys,
 		Retries: c.Retries, Replicas: c.Replicas, DeadLetters: c.DeadLetters, LateRecords: c.LateRecords, Address: c.Address,
-		Tracer: tracing.NewTracer(c.TracerProvider, "messaging.consumer.group.name", name)})
+		LateRecordsByDefault: config.LateRecords == "",
+		Tracer:               tracing.NewTracer(c.TracerProvider, "messaging.consumer.group.name", name)})
 	return a, nil
 }
 

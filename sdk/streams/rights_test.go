@@ -13,8 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/admin"
 	"github.com/troupe-broker/troupe/sdk/embed"
+	"github.com/troupe-broker/troupe/sdk/streams"
 	"github.com/troupe-broker/troupe/tests/wait"
 )
 
@@ -105,6 +107,23 @@ func TestTheLeastRightsSuffice(t *testing.T) {
 	}
 	if _, err := operator.ResetStreams(t.Context(), "app"); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestLateRecordsGoToTheDeadLettersWithoutTheRightToTheirTopic(t *testing.T) {
+	t.Parallel()
+	describe := right{kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, "app.late-records"}
+	read := right{kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "app.dead-letters"}
+	write := right{kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, "lines"}
+	for _, more := range [][]right{{read, write}, {read, write, describe}} {
+		cluster := restrictedCluster(t, slices.Concat(leastRights, more)...)
+		cluster.Write("lines", kgo.KeyStringRecord("k", "now"),
+			&kgo.Record{Key: []byte("k"), Value: []byte("late"), Timestamp: time.Now().Add(-time.Hour)})
+		topology := streams.NewTopology()
+		lines := streams.From(topology, "lines", sdk.String(), sdk.String())
+		streams.Count(streams.Tumbling(streams.GroupByKey(lines), time.Minute, 0), "n")
+		startApp(t, cluster, topology, inMemory)
+		wait.Equal(t, time.Minute, "map[k:[late]]", func() string { return byKey(cluster, "app.dead-letters") })
 	}
 }
 

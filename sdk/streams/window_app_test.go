@@ -104,12 +104,13 @@ func TestWindowsAreRestoredAfterTheirChangelogIsCut(t *testing.T) {
 	wait.Equal(t, time.Minute, 1, func() int64 { return second.Status().Late })
 }
 
-func TestLateRecordsWithoutATopicAreLogged(t *testing.T) {
+func TestLateRecordsAreKeptByDefault(t *testing.T) {
 	t.Parallel()
 	c, log := startClickCluster(t), &logLines{}
 	if _, err := startNamed(t, connect(t, c.Cluster, kgo.WithLogger(log)), "app", closedCounts(time.Minute)); err != nil {
 		t.Fatal(err)
 	}
 	c.click("a", time.Hour, 0)
-	wait.Equal(t, time.Minute, true, log.has("late records are dropped"))
+	wait.Equal(t, time.Minute, "map[a:[click]]", func() string { return byKey(c.Cluster, "app.late-records") })
+	wait.Equal(t, time.Minute, true, log.has("records are late"))
 }

@@ -127,6 +127,13 @@ type Store struct {
 	Key func(context.Context, *kgo.Record) ([]byte, error)
 }
 
+// CanHaveLateRecords reports whether a step leaves out records that arrive too late for its store.
+func (g *Graph) CanHaveLateRecords() bool {
+	return slices.ContainsFunc(g.Stores, func(s *Store) bool {
+		return s.Clocked || s.Expires && s.Step == StepAggregateRows
+	})
+}
+
 // Changelog returns the name of the store's changelog in an application.
 func (s *Store) Changelog(app string) string { return app + "-" + s.Name + "-changelog" }
 

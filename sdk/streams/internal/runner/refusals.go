@@ -83,7 +83,7 @@ func (p *producer) adapt(r *refusal) error {
 	s, topic := p.session, r.first.Topic
 	q := &inquiry{refusal: r, producer: p, limits: s.limits.get(topic)}
 	// No step can fail in place of a letter or a position.
-	own := topic == s.config.DeadLetters || topic == s.config.LateRecords || topic == manifest.TopicOf(s.plan.App)
+	own := topic == s.config.DeadLetters || topic == s.layout.lateRecords || topic == manifest.TopicOf(s.plan.App)
 	curable := false
 	switch {
 	case fault.TooLarge(r):

@@ -63,6 +63,8 @@ type Config struct {
 	Replicas       int16
 	DeadLetters    string
 	LateRecords    string
+	// LateRecordsByDefault is true if the user has not chosen LateRecords.
+	LateRecordsByDefault bool
 	// Address is where other copies send queries.
 	Address string
 	// Tracer is nil while tracing is off.

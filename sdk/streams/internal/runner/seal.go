@@ -49,8 +49,9 @@ func (a *activeTask) finishCommit(outcome error) error {
 	}
 	s.faults.noteCommit(a.part, b.Sealed)
 	s.Totals.Add(b.Counts)
-	if b.Counts.Late > 0 && s.config.LateRecords == "" && s.late.allow() {
-		s.warn("late records are dropped", "task", a.id, "so far", s.Totals.Late.Load())
+	if b.Counts.Late > 0 && s.config.LateRecordsByDefault && s.late.allow() {
+		s.warn("records are late, and go to another topic", "task", a.id, "topic", s.layout.lateRecords,
+			"so far", s.Totals.Late.Load())
 	}
 	for _, jump := range b.jumps {
 		a.logJump(jump)

@@ -270,9 +270,10 @@ func (s *session) env(ctx context.Context) *task.Env {
 	// Brokers refuse records from more than an hour ahead by default.
 	const ahead, batchOverhead = time.Hour, 512
 	batchBytes, _ := s.client.Kafka().OptValue(kgo.ProducerBatchMaxBytes).(int32)
-	return &task.Env{App: s.plan.App, Context: ctx, DeadLetters: s.config.DeadLetters, LateRecords: s.config.LateRecords,
+	return &task.Env{App: s.plan.App, Context: ctx, DeadLetters: s.config.DeadLetters,
 		RecordBytesMax: int(batchBytes) - batchOverhead, Limits: s.limits.get, Ahead: ahead, Now: time.Now, Global: s.globals.getter,
-		OnLetter: s.logLetter, Watches: s.faults.watches, OnDisorder: s.countDisorder, Tracer: s.config.Tracer}
+		OnLetter: s.logLetter, Watches: s.faults.watches, OnDisorder: s.countDisorder, Tracer: s.config.Tracer,
+		LateRecords: s.layout.lateRecords}
 }
 
 func (s *session) logLetter(r *kgo.Record, reason error) {

@@ -30,6 +30,8 @@ type layout struct {
 	fingerprint string
 	// unread has the repartition topics of other versions of the topology.
 	unread []string
+	// lateRecords is the topic that gets them.
+	lateRecords string
 }
 
 // prepareTopics checks the user's topics and creates the internal ones. It waits during an outage.
@@ -85,7 +87,32 @@ func (r *Runner) tryTopics(ctx context.Context) (*layout, error) {
 		return nil, cmp.Or(r.create(ctx, missing), errCreated)
 	}
 	l := r.newLayout(topics, partitions)
+	if err := r.prepareLateRecords(ctx, l); err != nil {
+		return nil, err
+	}
 	return l, claimed.finish(ctx, l)
+}
+
+// prepareLateRecords creates the default topic for late records. A default must not end an
+// application, so they go to the dead letters if an ACL or a policy forbids that topic.
+func (r *Runner) prepareLateRecords(ctx context.Context, l *layout) error {
+	name := r.config.LateRecords
+	l.lateRecords = name
+	if l.topics[name].Partitions > 0 {
+		return nil
+	}
+	topic, err := r.client.Describe(ctx, name)
+	err = fault.ExplainWrite(name, err)
+	if err == nil && topic.Partitions == 0 {
+		err = cmp.Or(r.create(ctx, []kmsg.CreateTopicsRequestTopic{r.newTopic(name, -1, nil)}), errCreated)
+	}
+	if isFatal(err) {
+		r.warn("late records go to the dead letters, because their topic cannot be used", "err", err)
+		l.lateRecords = r.config.DeadLetters
+		return nil
+	}
+	l.topics[name] = topic
+	return err
 }
 
 var errCreated = errors.New("the brokers do not have the new topics yet")
@@ -105,7 +132,10 @@ func (r *Runner) userInputs() (names []string) {
 }
 
 func (r *Runner) userOutputs() []string {
-	names := slices.Concat(r.plan.Outputs, []string{r.config.DeadLetters, cmp.Or(r.config.LateRecords, r.config.DeadLetters)})
+	names := slices.Concat(r.plan.Outputs, []string{r.config.DeadLetters})
+	if !r.config.LateRecordsByDefault {
+		names = append(names, r.config.LateRecords)
+	}
 	slices.Sort(names)
 	return slices.Compact(names)
 }

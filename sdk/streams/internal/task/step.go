@@ -108,9 +108,6 @@ func (t *Task) Late(store string) {
 	}
 	t.late = true
 	t.counts.Late++
-	if t.Env.LateRecords == "" {
-		return
-	}
 	r := t.record
 	if r == nil {
 		r = t.recordOf(t.result)
