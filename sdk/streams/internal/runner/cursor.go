@@ -27,8 +27,9 @@ const stallMin = 10 * time.Second
 // restored from a backup, the same offsets of the same topic can have other records.
 //
 // The log may no longer have that record. For example, an instance stops at offset 100, the brokers
-// return to offset 80, and another instance writes past 100 before the log is compacted. So without
-// the record, a store stays only if the brokers were not restored and have not failed over.
+// return to offset 80, and another instance writes past 100 before the log is compacted. Nothing
+// need show that they have returned, as after a start from disk snapshots. So without the record,
+// a store starts over.
 type cursor struct {
 	at state.Checkpoint
 	// unverified is true until that record is read. shortSince is when the log was first seen to end
@@ -39,6 +40,10 @@ type cursor struct {
 	// would then be no faster. lastRead is the time of the last delivery.
 	fromStart bool
 	lastRead  time.Time
+	// outlivesRecords is true if the store needs rows whose records were deleted, as a global table
+	// of a topic with a retention does. Starting over would lose them, so only a sign of another
+	// history causes it.
+	outlivesRecords bool
 	// retention returns how long the topic keeps its tombstones.
 	retention func(context.Context) time.Duration
 }
@@ -47,12 +52,10 @@ type cursor struct {
 func (c *cursor) resume(client link.Client, topic link.Topic, at state.Checkpoint) (offset int64) {
 	*c = cursor{at: at, unverified: at.Last.Next > 0, lastRead: time.Now(),
 		retention: func(ctx context.Context) time.Duration { return client.DeleteRetention(ctx, topic.Name) }}
-	switch {
-	case c.unverified:
+	if c.unverified {
 		return at.Last.Next - 1
-	case at.Offset > 0:
-		return at.Offset
 	}
+	// The store has no rows, even if it has passed markers and aborted records.
 	c.at = state.Checkpoint{Topic: topic.ID, At: time.Now().UnixMilli()}
 	c.fromStart = true
 	return link.FromStart
@@ -64,7 +67,7 @@ func (c *cursor) pass(ctx context.Context, d *link.Delivery) (moved bool, err er
 	switch {
 	case d.Err != nil:
 		return false, d.Err
-	case errors.Is(d.Jump, sdk.ErrRecordsLost) && d.Next <= c.at.Offset: // the store has them
+	case c.outlivesRecords && errors.Is(d.Jump, sdk.ErrRecordsLost) && d.Next <= c.at.Offset: // the store has them
 		c.unverified = false
 		return false, c.checkHistory(d)
 	case d.Jump != nil:
@@ -116,9 +119,6 @@ func (c *cursor) checkHistory(d *link.Delivery) error {
 
 // verify takes the store's last record out of the first delivery that reaches it.
 func (c *cursor) verify(d *link.Delivery) error {
-	if c.at.Offset > 0 && c.at.Last.Next == 0 { // it has only passed markers and aborted records
-		return c.checkHistory(d)
-	}
 	if !c.unverified {
 		return nil
 	}
@@ -135,7 +135,7 @@ func (c *cursor) verify(d *link.Delivery) error {
 	c.unverified = false
 	present := len(d.Records) > 0 && d.Records[0].Offset == c.at.Last.Next-1
 	if !present && d.Compacted {
-		return c.checkHistory(d)
+		return staleRows("its last record was compacted, so its rows cannot be verified")
 	}
 	// A replay can write an equal record at the same offset, but not in the same leader epoch.
 	if !present || fingerprintOf(d.Records[0]) != c.at.Last || c.recoveryEpoch().IsReachedBy(d.Records[0].LeaderEpoch) {

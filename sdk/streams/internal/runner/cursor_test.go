@@ -34,6 +34,7 @@ func TestCursorStartsOverOnlyIfTheRestCannotUpdateTheStore(t *testing.T) {
 	for name, test := range map[string]struct {
 		at         state.Checkpoint
 		began      time.Time
+		isGlobal   bool
 		deliveries deliveries
 		// stale is a part of the reason. Without one, the store gets applied records.
 		stale   string
@@ -42,13 +43,16 @@ func TestCursorStartsOverOnlyIfTheRestCannotUpdateTheStore(t *testing.T) {
 		"the same log":  {at: recent, deliveries: deliveries{{Records: records{last, next}, Next: 10}}, applied: 1},
 		"another value": {at: recent, deliveries: deliveries{{Records: records{recordAt(7, "x"), next}, Next: 10}}, stale: "other records"},
 		"a marker":      {at: recent, deliveries: deliveries{{Records: records{next}, Next: 10}}, stale: "other records"},
-		"compacted":     {at: recent, deliveries: deliveries{{Records: records{next}, Next: 10, Compacted: true}}, applied: 1},
-		"only an old tombstone is gone": {at: aged, deliveries: deliveries{{Next: 9, Compacted: true, CaughtUp: true, AsOf: now},
-			{Records: records{next}, Next: 10}}, applied: 1},
-		"older than tombstones": {at: aged, deliveries: deliveries{{Records: records{next}, Next: 10, Compacted: true}}, stale: "tombstones"},
-		"expired up to the checkpoint": {at: recent, deliveries: deliveries{{Jump: sdk.ErrRecordsLost, Next: 9},
-			{Records: records{next}, Next: 10}}, applied: 1},
-		"expired beyond it": {at: recent, deliveries: deliveries{{Jump: sdk.ErrRecordsLost, Next: 10}}, stale: "lost"},
+		"compacted": {at: recent, stale: "compacted",
+			deliveries: deliveries{{Records: records{next}, Next: 10, Compacted: true}}},
+		"older than tombstones": {at: aged, stale: "tombstones",
+			deliveries: deliveries{{Records: records{last, next}, Next: 10, Compacted: true}}},
+		"a changelog is cut": {at: recent, stale: "lost",
+			deliveries: deliveries{{Jump: sdk.ErrRecordsLost, Next: 9}}},
+		"expired up to the checkpoint": {at: recent, isGlobal: true, applied: 1,
+			deliveries: deliveries{{Jump: sdk.ErrRecordsLost, Next: 9}, {Records: records{next}, Next: 10}}},
+		"expired beyond it": {at: recent, isGlobal: true, stale: "lost",
+			deliveries: deliveries{{Jump: sdk.ErrRecordsLost, Next: 10}}},
 		"short for a moment": {at: recent, deliveries: deliveries{{Next: 7, AsOf: now}, {Records: records{last, next}, Next: 10}},
 			applied: 1},
 		"short at a new leader": {at: recent, deliveries: deliveries{{Next: 7, AsOf: now, LeaderEpoch: 1}}},
@@ -56,23 +60,21 @@ func TestCursorStartsOverOnlyIfTheRestCannotUpdateTheStore(t *testing.T) {
 			stale: "ends before"},
 		"whole after a failover": {at: recent, applied: 1,
 			deliveries: deliveries{{Records: records{last, next}, Next: 10, LeaderEpoch: 10_000}}},
-		"compacted after an election": {at: inEast, applied: 1,
+		"compacted after an election": {at: inEast, stale: "compacted",
 			deliveries: deliveries{{Records: records{next}, Next: 10, Compacted: true, LeaderEpoch: 3,
 				Cluster: "east"}}},
-		"compacted after a restore": {at: recent, stale: "restored",
-			deliveries: deliveries{{Records: records{next}, Next: 10, Compacted: true, LeaderEpoch: 10_000}}},
-		"compacted after a second restore": {at: inEast, stale: "restored",
-			deliveries: deliveries{{Records: records{next}, Next: 10, Compacted: true, Cluster: "west"}}},
-		"compacted after a restore, without a stored epoch": {at: aged, stale: "restored",
-			deliveries: deliveries{{Next: 9, Compacted: true, LeaderEpoch: 10_000}}},
-		"expired after a restore": {at: recent, stale: "restored",
+		"expired after a second restore": {at: inEast, isGlobal: true, stale: "restored",
+			deliveries: deliveries{{Jump: sdk.ErrRecordsLost, Next: 9, Cluster: "west"}}},
+		"expired after a restore, without a stored epoch": {at: aged, isGlobal: true, stale: "restored",
+			deliveries: deliveries{{Jump: sdk.ErrRecordsLost, Next: 9, LeaderEpoch: 10_000}}},
+		"expired after a restore": {at: recent, isGlobal: true, stale: "restored",
 			deliveries: deliveries{{Jump: sdk.ErrRecordsLost, Next: 9, LeaderEpoch: 10_000}}},
 		"replayed after a restore": {at: recent, stale: "other records",
 			deliveries: deliveries{{Records: records{replayed, next}, Next: 10, LeaderEpoch: 10_000}}},
 		"whole in another cluster": {at: inEast, applied: 1,
 			deliveries: deliveries{{Records: records{last, next}, Next: 10, Cluster: "west"}}},
 		"without records": {at: unwritten, deliveries: deliveries{{Records: records{next}, Next: 10}}, applied: 1},
-		"without records after a restore": {at: unwritten, stale: "restored",
+		"without records after a restore": {at: unwritten, applied: 1,
 			deliveries: deliveries{{Records: records{next}, Next: 10, LeaderEpoch: 10_000}}},
 		"short for good": {at: recent, deliveries: deliveries{{Next: 7, AsOf: old}, {Next: 7, AsOf: now}}, stale: "ends before"},
 		"a response from before a pause": {at: aged, deliveries: deliveries{{Records: records{last}, Next: 9, CaughtUp: true, AsOf: old},
@@ -85,7 +87,8 @@ func TestCursorStartsOverOnlyIfTheRestCannotUpdateTheStore(t *testing.T) {
 			var c cursor
 			c.resume(nil, link.Topic{}, test.at)
 			c.retention = func(context.Context) time.Duration { return time.Hour }
-			if c.fromStart {
+			c.outlivesRecords = test.isGlobal
+			if !test.began.IsZero() {
 				c.at.At = old.UnixMilli()
 				c.lastRead = test.began
 			}

@@ -103,6 +103,7 @@ func (l *globalLoader) subscribe(ctx context.Context, feed link.Feed) error {
 			return err
 		}
 		p.subscription = feed.Subscribe(number, p.resume(l.session.client, l.topic, at), func() { delay.Wake(l.woken) })
+		p.outlivesRecords = true
 		p.subscription.SetRecoveryEpoch(p.recoveryEpoch())
 		l.partitions = append(l.partitions, p)
 	}

@@ -12,8 +12,8 @@
 //
 // A copy that was stopped or paused for longer than delete.retention.ms of a changelog or a global
 // table restores the store if it may have missed a tombstone. It also compares the last record of
-// each store with the log's, and restores the store if they differ, but compaction can have removed
-// that record. A store that is ahead of its changelog after a restore of the brokers is restored at
+// each store with the log's, and restores the store if they differ or compaction has removed that
+// record. A store that is ahead of its changelog after a restore of the brokers is restored at
 // once, or after 30 seconds if release 0.4.0 or older last wrote it.
 //
 // # Topics
