@@ -39,11 +39,15 @@ type avroRows struct {
 	others cache.Cache[string, *avro.Conversion]
 }
 
+func (r *avroRows) limitCache() {
+	r.others.Limit = rowVersionsMax
+	r.others.ErrorAge = func(error) time.Duration { return time.Minute }
+}
+
 func (r *avroRows) init(own *library.Schema, as avro.Reader) error {
 	r.as = as
 	r.as.AnyName = true // the type may have been renamed
-	r.others.Limit = rowVersionsMax
-	r.others.ErrorAge = func(error) time.Duration { return time.Minute }
+	r.limitCache()
 	var tree any
 	if err := unmarshalExactly([]byte(own.String()), &tree); err != nil {
 		return err

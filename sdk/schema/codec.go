@@ -102,6 +102,8 @@ type codec[T any] struct {
 	registrations cache.Cache[partKey, *registration[T]]
 	rechecker     rechecker
 	readers       cache.Cache[readerKey, reader[T]]
+	// asWritten reads Avro rows with all of their fields.
+	asWritten avroRows
 }
 
 func newCodec[T any](r *Registry, l language[T], given []Option) sdk.Codec[T] {
@@ -113,6 +115,7 @@ func newCodec[T any](r *Registry, l language[T], given []Option) sdk.Codec[T] {
 func (c *codec[T]) attach(mistake error) sdk.Codec[T] {
 	c.binding.ErrorAge = errorAge
 	c.rechecker = c.recheckAll
+	c.asWritten.limitCache()
 	c.registrations.ErrorAge = errorAge
 	c.registrations.Limit = topicsMax
 	c.readers.ErrorAge = errorAge
@@ -375,4 +378,21 @@ func (c *codec[T]) DecodeStored(data []byte) (value T, err error) {
 		return c.oneOf.decodeStored(data)
 	}
 	return b.decodeStored(data)
+}
+
+// ParseStored returns a row as maps and slices, also with the fields that T lacks. It returns nil
+// for Protobuf and for maps without a schema, which keep all fields. Package streams calls it.
+func (c *codec[T]) ParseStored(row []byte) (tree any) {
+	if c.oneOf != nil {
+		_, row, _ = cutSized(row[min(1, len(row)):])
+	}
+	switch c.language.kind {
+	case format.JSON:
+		_ = json.Unmarshal(row, &tree) // the row was decoded before
+	case format.Avro:
+		if conversion, payload, err := c.asWritten.cutOther(row); err == nil {
+			tree, _ = decodeAvro[any](conversion.Schema, payload)
+		}
+	}
+	return tree
 }

@@ -101,20 +101,18 @@ func TestWhichChangesOfAStoreAreRefused(t *testing.T) {
 }
 
 // outcomeOf aggregates three records, and describes how that has ended.
-func outcomeOf[A any](t *testing.T, codec func() sdk.Codec[A], add func(A) A) (outcome string) {
+func outcomeOf[A any](t *testing.T, codec func() sdk.Codec[A], add func(A) A, lossy ...string) (outcome string) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			outcome = fmt.Sprint("stopped: ", cause)
 		}
 	}()
-	d := driveText(t, Config{}, func(_ *Topology, in Stream[string, string]) {
+	d := driveText(t, Config{}, func(topology *Topology, in Stream[string, string]) {
+		topology.AllowLossyCodec(lossy...)
 		Aggregate(GroupByKey(in), "sums", func(_, _ string, sum A) A { return add(sum) }, codec())
 	})
 	for at := range int64(3) {
 		d.put("k", "v", at)
-	}
-	if err, lost := d.plan.Losses.Load("the store sums"); lost {
-		return fmt.Sprint("logged: ", err)
 	}
 	return fmt.Sprint(d.Counts().DeadLetters, " dead letters")
 }
@@ -135,13 +133,17 @@ func TestTypesThatACodecCannotStore(t *testing.T) {
 		abstract struct{ Err error }
 		piped    struct{ Done chan int }
 	)
+	cache := func(a cached) cached { return cached{a.Sum + 1, fmt.Sprint(a.Sum)} }
 	for i, c := range [][3]string{
 		{outcomeOf(t, sdk.JSON, func(a tally) tally { return tally{a.sum + 5, a.count + 1} }), "stopped", "streams.tally are lost (sum, count)"},
 		{outcomeOf(t, sdk.MessagePack, func(a []tally) []tally { return append(a, tally{1, 1}) }), "stopped", "streams.tally are lost"},
 		{outcomeOf(t, sdk.JSON, func(a average) average { return average{a.Sum + 5, a.count + 1} }), "stopped", "streams.average are lost (count)"},
 		{outcomeOf(t, sdk.JSON, func(abstract) abstract { return abstract{fmt.Errorf("no")} }), "stopped", "cannot decode its own bytes"},
 		{outcomeOf(t, sdk.JSON, func(a piped) piped { return a }), "stopped", "unsupported type: chan int"},
-		{outcomeOf(t, sdk.JSON, func(a cached) cached { return cached{a.Sum + 1, fmt.Sprint(a.Sum)} }), "logged", "streams.cached are lost (text)"},
+		{outcomeOf(t, sdk.JSON, cache), "stopped", "streams.cached are lost (text)"},
+		{outcomeOf(t, sdk.JSON, cache, "other"), "stopped", `AllowLossyCodec("sums")`},
+		{outcomeOf(t, sdk.JSON, cache, "sums"), "0 dead letters", ""},
+		{outcomeOf(t, sdk.JSON, func(any) any { return int64(1<<60 + 1) }), "stopped", "comes back as a float64"},
 		{outcomeOf(t, sdk.JSON, func(a rich) rich { return rich{time.Now(), big.NewInt(7), a.scratch + 1} }), "0 dead letters", ""},
 		{outcomeOf(t, sdk.JSON, func(float64) float64 { return math.NaN() }), "3 dead letters", ""},
 	} {
@@ -151,16 +153,61 @@ func TestTypesThatACodecCannotStore(t *testing.T) {
 	}
 }
 
-func TestTheCheckOfAnAggregateEnds(t *testing.T) {
-	type total struct{ Sum, before int }
-	check, calls := newAggregateCheck("sums", sdk.JSON[total]()), 0
-	for i := range 5000 {
-		check(total{i + 1, i}, func(a total) total {
-			calls++
-			return total{a.Sum + 1, a.Sum}
-		})
+func TestAnUpdateDropsNoField(t *testing.T) {
+	type total struct{ Sum int }
+	// A later version has written the rows.
+	later := func(row string) sdk.Codec[total] {
+		codec, written := sdk.JSON[total](), false
+		return sdk.Codec[total]{Decode: codec.Decode, Encode: func(value total) ([]byte, error) {
+			if written {
+				return codec.Encode(value)
+			}
+			written = true
+			return []byte(row), nil
+		}}
 	}
-	if calls != 9 {
-		t.Errorf("it has made %d calls", calls)
+	add := func(_, _ string, a total) total { return total{a.Sum + 1} }
+	type stream = Stream[string, string]
+	for name, build := range map[string]func(stream, sdk.Codec[total]){
+		"by key":   func(in stream, c sdk.Codec[total]) { Aggregate(GroupByKey(in), "sums", add, c) },
+		"tumbling": func(in stream, c sdk.Codec[total]) { Aggregate(Tumbling(GroupByKey(in), time.Hour, 0), "sums", add, c) },
+		"sliding": func(in stream, c sdk.Codec[total]) {
+			Aggregate(Sliding(GroupByKey(in), time.Hour, 0), "sums", add, c)
+		},
+		"sessions": func(in stream, c sdk.Codec[total]) {
+			first := func(_ string, a, _ total) total { return a }
+			AggregateSessions(Sessions(GroupByKey(in), time.Hour, 0), "sums", add, first, c)
+		},
+		"rows": func(in stream, c sdk.Codec[total]) {
+			same := func(key, value string) (string, string) { return key, value }
+			AggregateRows(GroupRows(in.Table("t"), "r", same, sdk.String(), sdk.String()), "sums", add, add, c)
+		},
+		"processor": func(in stream, c sdk.Codec[total]) {
+			store := NewStore(in.flow.topology, "sums", sdk.String(), c)
+			ProcessValues(in, Processor[string, string, string, string]{Stores: []AnyStore{store},
+				OnRecord: func(step *Step[string, string], r Record[string, string]) error {
+					sum, _ := store.Get(step, r.Key)
+					store.Put(step, r.Key, sum)
+					return nil
+				}}, sdk.String())
+		},
+	} {
+		outcome := func(row string, lossy ...string) (failure string) {
+			defer func() { failure = fmt.Sprint(recover()) }()
+			d := driveText(t, Config{}, func(topology *Topology, in stream) {
+				topology.AllowLossyCodec(lossy...)
+				build(in, later(row))
+			})
+			d.put("k", "v", 1)
+			d.put("k", "v", 1)
+			return ""
+		}
+		const filled = `{"Sum":1,"Max":7}`
+		if got := outcome(filled); !strings.Contains(got, "the store sums has the field Max") {
+			t.Errorf("%s: got %s", name, got)
+		}
+		if got := outcome(`{"Sum":1,"Max":0}`) + outcome(filled, "sums"); got != "<nil><nil>" {
+			t.Errorf("%s: got %s", name, got)
+		}
 	}
 }

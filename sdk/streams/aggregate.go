@@ -91,13 +91,6 @@ func Reduce[K, R, V any](g Grouping[K, R, V], name string, combine func(sum, val
 }
 
 func aggregate[K, R, V, A any](g Grouped[K, R, V], a aggregation[K, V, A]) Table[R, A] {
-	if check, add := newAggregateCheck(a.name, a.values), a.add; check != nil {
-		a.add = func(key K, value V, sum Optional[A]) A {
-			result := add(key, value, sum)
-			check(result, func(sum A) A { return add(key, value, Some(sum)) })
-			return result
-		}
-	}
 	a.anyOrder = a.anyOrder || g.anyOrder
 	if g.windows != nil {
 		return any(aggregateWindows(g.stream, g.windows, a)).(Table[R, A])
@@ -117,7 +110,7 @@ func aggregateByKey[K, V, A any](s Stream[K, V], a aggregation[K, V, A]) Table[K
 				t.Drop()
 				return
 			}
-			sum := rows.get(e.key)
+			sum := rows.getSum(e.key)
 			rows.update(e.key, Some(a.add(e.key, e.value, sum.Optional)), max(sum.time, e.time))
 		}
 	})

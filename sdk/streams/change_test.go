@@ -205,9 +205,7 @@ func TestRecordsOfARetiredRepartitionDoNotVanishInSilence(t *testing.T) {
 	if err := old.AwaitRunning(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	log := &logLines{}
-	client := connect(t, cluster, kgo.WithLogger(log))
-	stop, err := startNamed(t, client, "app", retiring(passing("new"), "old"))
+	stop, err := startNamed(t, connect(t, cluster), "app", retiring(passing("new"), "old"))
 	if err != nil {
 		t.Fatal("beside an old copy: ", err)
 	}
@@ -217,10 +215,9 @@ func TestRecordsOfARetiredRepartitionDoNotVanishInSilence(t *testing.T) {
 	stop()
 
 	cluster.Write("app-old-repartition", kgo.KeyStringRecord("k", "in flight"))
-	if _, err := startNamed(t, client, "app", passing("new")); err != nil {
-		t.Fatal(err)
-	}
-	wait.Equal(t, time.Minute, true, log.has("records that this topology does not read"))
+	wantError(t, startApp(t, cluster, passing("new"), inMemory).failure(t), "app-old-repartition", "not processed")
+	startApp(t, cluster, passing("old"), inMemory)
+	wait.Equal(t, time.Minute, "map[k:[v left later in flight]]", func() string { return byKey(cluster, "out") })
 }
 
 func TestTwoApplicationsNeverShareATopic(t *testing.T) {

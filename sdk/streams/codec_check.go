@@ -28,14 +28,13 @@ func mayLose[T any](codec sdk.Codec[T]) bool {
 	return codec.Encode != nil && codec.Decode != nil && internal(codec).schema == nil && loss.Possible(reflect.TypeFor[T]())
 }
 
-func cannotStore[T any](place string, reason any) error {
-	return sdk.Stop(fmt.Errorf("the codec of %s cannot store a %v: %v", place, reflect.TypeFor[T](), reason))
+func cannotStore[T any](kind, name string, reason any) error {
+	return sdk.Stop(fmt.Errorf("the codec of the %s %s cannot store a %v: %v", kind, name, reflect.TypeFor[T](), reason))
 }
 
 // storing returns a codec for a store or a repartition, which ends the application if it cannot
-// keep its type. It judges by values, since a field that is never set does no harm. A struct that
-// loses only some fields is logged, and processing goes on: these can be a cache.
-func storing[T any](t *Topology, place string, codec sdk.Codec[T]) sdk.Codec[T] {
+// keep its type. It judges by values, since a field that is never set does no harm.
+func storing[T any](t *Topology, kind, name string, codec sdk.Codec[T]) sdk.Codec[T] {
 	if !mayLose(codec) {
 		return codec
 	}
@@ -43,68 +42,64 @@ func storing[T any](t *Topology, place string, codec sdk.Codec[T]) sdk.Codec[T] 
 	return sdk.Codec[T]{Decode: codec.Decode, Encode: func(value T) ([]byte, error) {
 		encoded, err := codec.Encode(value)
 		if _, unsupported := errors.AsType[*json.UnsupportedTypeError](err); unsupported {
-			return nil, cannotStore[T](place, err.Error()+": change the type, or tag its field with `json:\"-\"`")
+			return nil, cannotStore[T](kind, name, err.Error()+": change the type, or tag its field with `json:\"-\"`")
 		}
 		if err != nil || !sample.next() {
 			return encoded, err
 		}
 		decoded, err := codec.Decode(slices.Clone(encoded))
 		if err != nil && recordAtFault(err) {
-			err = cannotStore[T](place, fmt.Sprintf("it cannot decode its own bytes (%v): replace interfaces by concrete types, and "+
+			err = cannotStore[T](kind, name, fmt.Sprintf("it cannot decode its own bytes (%v): replace interfaces by concrete types, and "+
 				"use pointers to types such as big.Int", err))
 		}
 		if err != nil {
 			return nil, err
 		}
-		switch lost := loss.Find(value, decoded); {
-		case lost == nil:
-		case lost.Total:
-			return nil, cannotStore[T](place, lost.Detail)
-		default:
-			t.graph.Losses.LoadOrStore(place, cannotStore[T](place, lost.Detail))
+		if lost := loss.Find(value, decoded); lost != "" && !slices.Contains(t.graph.LossyCodecs, name) {
+			reason := fmt.Sprintf("%s. If no result depends on that, call Topology.AllowLossyCodec(%q)", lost, name)
+			return nil, cannotStore[T](kind, name, reason)
 		}
 		return encoded, nil
 	}}
 }
 
 // storing returns the stream with such codecs.
-func (s Stream[K, V]) storing(place string) Stream[K, V] {
-	s.keys = storing(s.flow.topology, place, s.keys)
-	s.values = storing(s.flow.topology, place, s.values)
+func (s Stream[K, V]) storing(kind, name string) Stream[K, V] {
+	s.keys = storing(s.flow.topology, kind, name, s.keys)
+	s.values = storing(s.flow.topology, kind, name, s.values)
 	return s
 }
 
-// proofsMax limits the values for which an aggregate's function is called again.
-const proofsMax = 3
+// rowParser is a codec of package schema.
+type rowParser interface {
+	// ParseStored returns all fields of a row as maps and slices, or nil.
+	ParseStored(row []byte) any
+}
 
-// newAggregateCheck returns a function that ends the application if an aggregate accumulates in a
-// field that its codec loses. It is nil if the codec needs no check. The function adds the last
-// record again to two copies of the aggregate, of which one was stored in between. A cache is then
-// equal in both, and a count is not.
-func newAggregateCheck[A any](name string, codec sdk.Codec[A]) func(sum A, add func(A) A) {
-	if !mayLose(codec) {
-		return nil
+// updating returns a decodeRow for a step that writes the row back. It ends the application if that
+// would drop a field, which another version of the type has filled.
+func updating[V any](t *Topology, store string, codec sdk.Codec[V]) func(stored []byte) row[V] {
+	if !loss.HasFields(reflect.TypeFor[V]()) {
+		return func(stored []byte) row[V] { return decodeRow(codec, store, stored) }
 	}
-	var sample valueSample
-	var proofs atomic.Int32
-	stored := func(sum A) A { return decodeStored(codec, name, encode(codec, sum)) }
-	return func(sum A, add func(A) A) {
-		var lost *loss.Loss
-		matters := false
-		if proofs.Load() < proofsMax && sample.next() {
-			attempt(func() {
-				copied := stored(sum)
-				lost = loss.Find(sum, copied)
-				if lost != nil && proofs.Add(1) <= proofsMax {
-					kept := add(copied)
-					restored := stored(kept)
-					matters = loss.Diverge(add(kept), add(restored))
-				}
-			})
+	values, parse := internal(codec), loss.Parse
+	if parser, ok := values.schema.(rowParser); ok {
+		parse = parser.ParseStored
+	}
+	return func(stored []byte) row[V] {
+		r := decodeRow(codec, store, stored)
+		if !r.OK || slices.Contains(t.graph.LossyCodecs, store) {
+			return r
 		}
-		if matters {
-			task.Fail(cannotStore[A]("the store "+name, lost.Detail))
+		again, err := values.Encode(r.Value)
+		if err != nil { // the step fails if the updated value has the same fault
+			return r
 		}
+		if field := loss.Dropped(rowValue(stored), again, parse); field != "" {
+			task.Fail(sdk.Stop(fmt.Errorf("a row of the store %s has the field %s, which a %v lacks, so an update would drop it: "+
+				"run a version with that field, or call Topology.AllowLossyCodec(%[1]q)", store, field, reflect.TypeFor[V]())))
+		}
+		return r
 	}
 }
 

@@ -104,11 +104,14 @@
 //
 // # Codecs of stores
 //
-// App.Run fails if the codec of a store or a repartition cannot round-trip its type: for a struct
-// of which no field is stored, an aggregate that accumulates in an unexported field, a channel, or
-// a value that cannot be decoded again. Other lost fields are only logged as an error, as are types
-// that change in an any. To tell the two apart, a copy calls the aggregate's function up to nine
-// extra times, once it has seen a lost field. Tag a field that needs no storing with json:"-".
+// App.Run fails if the codec of a store or a repartition cannot round-trip its type: for a value in
+// an unexported field, a type that changes in an any, a channel, or a value that cannot be decoded
+// again. A copy checks the first 1,000 values, and then a sample. Tag a field that needs no storing
+// with json:"-".
+//
+// It also fails before an aggregate or a processor updates a row with a field that its type lacks.
+// That check covers each row in JSON, MessagePack or a codec of package schema. Protobuf keeps such
+// fields. Topology.AllowLossyCodec accepts both kinds of loss.
 //
 // # Dead letters
 //

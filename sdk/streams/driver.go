@@ -178,7 +178,8 @@ func (d *Driver) process(r *kgo.Record) error {
 		if s.Topic != r.Topic {
 			continue
 		}
-		writes, err := s.GlobalWrites(context.Background(), d.stores[s.Name], []*kgo.Record{r}, func(*kgo.Record, error) {})
+		isLossy := slices.Contains(d.plan.LossyCodecs, s.Name)
+		writes, err := s.GlobalWrites(context.Background(), d.stores[s.Name], []*kgo.Record{r}, isLossy)
 		if err == nil {
 			err = d.stores[s.Name].Apply(writes, 0, state.Checkpoint{})
 		}

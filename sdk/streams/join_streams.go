@@ -55,7 +55,7 @@ func joinStreams[K, L, R, V any](kind joinKind, left Stream[K, L], right Stream[
 	store := topology.graph.AddStore(&graph.Store{Name: name, Retention: spans.keptFor(), Kind: spans.storeKind(kind), Clocked: true,
 		Keys: describeKeys(left.keys, keyOfJoin)})
 	watchPartitions(topology, "the join "+name, name, left.keyed(nil), right.keyed(nil))
-	left, right = left.storing("the store "+name), right.storing("the store "+name)
+	left, right = left.storing("store", name), right.storing("store", name)
 	out := newFlow[event[K, V]](topology, &graph.Node{Label: kind.String(), Parents: []*graph.Node{left.flow.node, right.flow.node},
 		Stores: []*graph.Store{store}})
 	if kind.keepsLeft() {

@@ -133,11 +133,9 @@ func TestOtherPartitioners(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			runApp(t, client, app)
+			r := runApp(t, client, app)
 			if c.want != "" {
-				wait.Equal(t, time.Minute, true, log.has("equal keys are in different partitions"))
-				wait.Equal(t, time.Minute, nil, func() error { return app.AwaitRunning(t.Context()) })
-				wantError(t, app.Health(), c.want, "Repartition")
+				wantError(t, r.failure(t), "needs all records of a key in one task", c.want, "Repartition")
 				return
 			}
 			wait.Equal(t, time.Minute, 2*products, func() int64 { return app.Status().Processed })
@@ -147,7 +145,7 @@ func TestOtherPartitioners(t *testing.T) {
 					return row.Value
 				})
 			}
-			if err := app.Health(); err != nil || log.has("different partitions")() {
+			if err := app.Health(); err != nil {
 				t.Fatal(err, log.messages)
 			}
 		})
@@ -240,7 +238,7 @@ func TestChangedPathsAndStoresThatReturn(t *testing.T) {
 	}
 }
 
-func TestALostFieldIsOnlyLogged(t *testing.T) {
+func TestALostFieldEndsTheApplication(t *testing.T) {
 	t.Parallel()
 	cluster := embed.Start(t, embed.Set("group.initial.rebalance.delay.ms", "0"))
 	cluster.CreateTopic("in", 1)
@@ -248,19 +246,46 @@ func TestALostFieldIsOnlyLogged(t *testing.T) {
 	topology := streams.NewTopology()
 	in := streams.From(topology, "in", sdk.String(), sdk.String())
 	streams.MapValues(in, func(name, city string) customer { return customer{name, city} }, sdk.JSON[customer]()).Table("customers")
-	log := &logLines{}
-	client := connect(t, cluster, kgo.WithLogger(log))
-	app, err := streams.NewApp(client, "app", topology, inMemory)
-	if err != nil {
-		t.Fatal(err)
+	r := startApp(t, cluster, topology, inMemory)
+	cluster.Write("in", kgo.KeyStringRecord("ann", ""), kgo.KeyStringRecord("bob", "Rome"))
+	wantError(t, r.failure(t), "are lost (city)", `AllowLossyCodec("customers")`)
+	if rows := len(cluster.ReadAll("app-customers-changelog")); rows != 1 {
+		t.Fatal("the number of rows is ", rows)
 	}
-	r := runApp(t, client, app)
-	cluster.Write("in", kgo.KeyStringRecord("ann", ""))
+}
+
+func TestARestartDoesNotPassMisplacedKeys(t *testing.T) {
+	t.Parallel()
+	cluster := embed.Start(t, embed.Set("group.initial.rebalance.delay.ms", "0"))
+	cluster.CreateTopic("in", 2)
+	producer := cluster.NewClient(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	write := func(partition int32) {
+		record := &kgo.Record{Topic: "in", Partition: partition, Key: []byte("k"), Value: []byte("v")}
+		if err := producer.ProduceSync(t.Context(), record).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// The keys of windows are not sampled at a start.
+	build := func(allowed ...string) *streams.Topology {
+		topology := streams.NewTopology()
+		topology.AllowMisplacedKeys(allowed...)
+		in := streams.From(topology, "in", sdk.String(), sdk.String())
+		streams.Count(streams.Tumbling(streams.GroupByKey(in), time.Hour, 0), "n").Stream().To("n")
+		return topology
+	}
+	results := func() int { return len(cluster.ReadAll("n")) }
+	r := startApp(t, cluster, build(), inMemory)
+	write(0)
 	wait.Equal(t, time.Minute, 1, func() int64 { return r.Status().Processed })
-	wait.Equal(t, time.Minute, nil, r.Health)
-	cluster.Write("in", kgo.KeyStringRecord("bob", "Rome"))
-	wait.Equal(t, time.Minute, 2, func() int64 { return r.Status().Processed })
-	if err := r.Health(); err != nil || !log.has("a codec loses a part of its values")() {
-		t.Fatal(err, log.messages)
+	write(1)
+	wantError(t, r.failure(t), `the key "k" is in partition 0`, `AllowMisplacedKeys("n")`)
+	wantError(t, startApp(t, cluster, build(), inMemory).failure(t), `the key "k" is in partition 0`)
+	if results() != 1 {
+		t.Fatal("a result of the misplaced key is committed")
 	}
+	catchUp(t, cluster, build("n"), inMemory)
+	if results() != 2 {
+		t.Fatal("the option has no effect")
+	}
+	catchUp(t, cluster, build(), inMemory)
 }

@@ -53,7 +53,7 @@ func (t Table[K, V]) keyed() keyedInput[K] {
 	}, t.store, t.keys}
 }
 
-// watchPartitions has the application report if the one or two inputs of a step have equal keys in
+// watchPartitions has the application stop if the one or two inputs of a step have equal keys in
 // different partitions. It compares keys in the codec of the last input.
 func watchPartitions[K any](t *Topology, step, store string, inputs ...keyedInput[K]) *graph.Meeting {
 	meeting, keys := &graph.Meeting{Step: step, Store: store}, inputs[len(inputs)-1].keys

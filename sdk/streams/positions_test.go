@@ -110,40 +110,94 @@ func TestLostOffsetsDoNotHideLostState(t *testing.T) {
 	wantError(t, startApp(t, cluster, counting("n"), inMemory).failure(t), "state is lost")
 }
 
-func TestDeletedRepartitionIsReported(t *testing.T) {
+func TestADeletedRepartitionIsAnError(t *testing.T) {
 	t.Parallel()
-	cluster, log := embed.Start(t), &logLines{}
+	const topic = "app-by-word-repartition"
+	cluster := embed.Start(t)
 	cluster.CreateTopic("lines", 1)
-	for _, deleted := range []bool{false, false, true} {
-		if deleted {
-			deleteTopic(t, cluster, "app-by-word-repartition")
-		}
-		stop, err := startNamed(t, connect(t, cluster, kgo.WithLogger(log)), "app", wordCount())
-		if err != nil || log.has("a repartition topic was deleted")() != deleted {
-			t.Fatal(err, log.messages)
-		}
-		stop()
+	cluster.Write("lines", kgo.StringRecord("a"))
+	countAgain := func(topology *streams.Topology, want string) {
+		t.Helper()
+		r := startApp(t, cluster, topology, inMemory)
+		wait.Equal(t, time.Minute, want, func() string { return byKey(cluster, "counts") })
+		r.stop(t)
 	}
+	countAgain(wordCount(), "map[a:[1]]")
+	cluster.Write(topic, kgo.KeyStringRecord("a", "a"))
+	deleteTopic(t, cluster, topic)
+	for range 2 {
+		wantError(t, startApp(t, cluster, wordCount(), inMemory).failure(t), topic+" was deleted", `StartEmpty("by-word")`)
+	}
+	if _, err := admin.NewClient(cluster.NewClient()).UndeleteTopic(t.Context(), topic, admin.UndeleteOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	countAgain(wordCount(), "map[a:[1 2]]")
+
+	deleteTopic(t, cluster, topic)
+	allowed := wordCount()
+	allowed.StartEmpty("by-word")
+	cluster.Write("lines", kgo.StringRecord("a"))
+	countAgain(allowed, "map[a:[1 2 3]]")
+	cluster.Write("lines", kgo.StringRecord("a"))
+	countAgain(wordCount(), "map[a:[1 2 3 4]]")
 }
 
-func TestRecordsThatWereDeletedUnreadAreReported(t *testing.T) {
-	t.Parallel()
-	for _, topic := range []string{"lines", "app-by-word-repartition"} {
-		cluster, log := embed.Start(t), &logLines{}
-		cluster.CreateTopic("lines", 1)
-		cluster.Write("lines", kgo.StringRecord("a"))
-		r := startApp(t, cluster, wordCount(), inMemory)
-		wait.Equal(t, time.Minute, "map[a:[1]]", func() string { return byKey(cluster, "counts") })
-		r.stop(t)
-		cluster.Write(topic, kgo.KeyStringRecord("b", "b"))
-		var below kadm.Offsets
-		below.AddOffset(topic, 0, -1, -1) // the high watermark
-		if _, err := kadm.NewClient(cluster.NewClient()).DeleteRecords(t.Context(), below); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := startNamed(t, connect(t, cluster, kgo.WithLogger(log)), "app", wordCount()); err != nil {
-			t.Fatal(err)
-		}
-		wait.Equal(t, time.Minute, true, log.has(topic+"/0: records are lost"))
+// clusterWithGap has counted the word a, and has then lost an unread record of a topic.
+func clusterWithGap(t *testing.T, topic string) *embed.Cluster {
+	cluster := embed.Start(t)
+	cluster.CreateTopic("lines", 1)
+	cluster.Write("lines", kgo.StringRecord("a"))
+	r := startApp(t, cluster, wordCount(), inMemory)
+	wait.Equal(t, time.Minute, "map[a:[1]]", func() string { return byKey(cluster, "counts") })
+	r.stop(t)
+	cluster.Write(topic, kgo.KeyStringRecord("b", "b"))
+	var below kadm.Offsets
+	below.AddOffset(topic, 0, -1, -1) // the high watermark
+	if _, err := kadm.NewClient(cluster.NewClient()).DeleteRecords(t.Context(), below); err != nil {
+		t.Fatal(err)
 	}
+	return cluster
+}
+
+func TestRecordsOfAnInputThatWereDeletedUnreadAreReported(t *testing.T) {
+	t.Parallel()
+	cluster, log := clusterWithGap(t, "lines"), &logLines{}
+	if _, err := startNamed(t, connect(t, cluster, kgo.WithLogger(log)), "app", wordCount()); err != nil {
+		t.Fatal(err)
+	}
+	wait.Equal(t, time.Minute, true, log.has("lines/0: records are lost"))
+}
+
+func TestRecordsOfARepartitionThatWereDeletedUnreadAreAnError(t *testing.T) {
+	t.Parallel()
+	const topic = "app-by-word-repartition"
+	cluster := clusterWithGap(t, topic)
+	cluster.Write("lines", kgo.StringRecord("a"))
+	for range 2 {
+		err := startApp(t, cluster, wordCount(), inMemory).failure(t)
+		wantError(t, err, topic+"/0: records are lost", "troupe group seek app "+topic+":0=")
+	}
+	if got := byKey(cluster, "counts"); got != "map[a:[1]]" {
+		t.Fatal(got)
+	}
+	target := admin.ResetTarget{Topic: topic, To: admin.AtStart()}
+	if _, err := admin.NewClient(cluster.NewClient()).ResetGroup(t.Context(), "app", target); err != nil {
+		t.Fatal(err)
+	}
+	startApp(t, cluster, wordCount(), inMemory)
+	wait.Equal(t, time.Minute, "map[a:[1 2]]", func() string { return byKey(cluster, "counts") })
+}
+
+func TestLostOffsetsShowNoBacklogInARetiredRepartition(t *testing.T) {
+	t.Parallel()
+	cluster := clusterWithInput(t)
+	r := startApp(t, cluster, passing("old"), inMemory)
+	wait.Equal(t, time.Minute, 2, func() int64 { return r.Status().Processed })
+	r.stop(t)
+	catchUp(t, cluster, retiring(passing("new"), "old"), inMemory)
+	loseOffsets(t, cluster)
+	r = startApp(t, cluster, passing("new"), inMemory)
+	wait.Equal(t, time.Minute, true, func() bool { return r.Status().Commits > 0 })
+	time.Sleep(2 * time.Second) // the check repeats each second until the copy has joined
+	r.stop(t)
 }

@@ -57,7 +57,8 @@ type sendRetraction func(group []byte, r retraction, at int64)
 func GroupRows[K, V, L, W any](t Table[K, V], name string, to func(K, V) (L, W), keys sdk.Codec[L], values sdk.Codec[W]) GroupedRows[L, W] {
 	*t.wantsOld = true
 	t.changes.topology.require("the repartition "+name, to, keys, values)
-	keys, values = storing(t.changes.topology, "the repartition "+name, asKeys(keys)), storing(t.changes.topology, "the repartition "+name, values)
+	keys = storing(t.changes.topology, "repartition", name, asKeys(keys))
+	values = storing(t.changes.topology, "repartition", name, values)
 	type update = event[[]byte, retraction]
 	updates := then(t.changes, "group rows", nil, func(of *task.Task, next func(update)) func(change[K, V]) {
 		send := func(group []byte, r retraction, at int64) {
@@ -116,13 +117,6 @@ func AggregateRows[K, V, A any](g GroupedRows[K, V], name string, add, subtract 
 	values sdk.Codec[A]) Table[K, A] {
 	s := g.stream
 	s.flow.topology.require("the aggregate "+name, add, subtract)
-	if check, unchecked := newAggregateCheck(name, values), add; check != nil {
-		add = func(key K, value V, sum A) A {
-			sum = unchecked(key, value, sum)
-			check(sum, func(sum A) A { return unchecked(key, value, sum) })
-			return sum
-		}
-	}
 	out := newTable(s.flow.topology, graph.StepAggregateRows, name, s.keys, values)
 	out.deletion.onlyEmpty = true
 	out.store.Follows = []graph.Path{g.path}
@@ -151,7 +145,7 @@ func (a *rowAggregator[K, V, A]) take(e event[K, retraction]) {
 		a.task.Drop()
 		return
 	}
-	sum := a.rows.get(e.key)
+	sum := a.rows.getSum(e.key)
 	group := a.rows.key[1:]
 	if kept, failed := a.ledger.takeKept(group, e.value.row); failed {
 		e.value.old = kept

@@ -26,6 +26,9 @@ func (t *Topology) Retire(names ...string) {
 // A versioned table counts like FromTable. A store that returns, as after a rollback, needs
 // StartEmpty if it is derived from a non-empty table that remained in the topology, or is the table
 // of a topic that was read in the meantime. Other stores continue with a warning.
+//
+// With the name of a repartition, StartEmpty lets the application create that topic again after it
+// was deleted. Results then lack the records that were waiting in it.
 func (t *Topology) StartEmpty(stores ...string) {
 	for _, name := range stores {
 		t.graph.Mistake(graph.CheckName("a store", name))

@@ -82,8 +82,7 @@ const (
 	// Running processes records. A standby has this phase when it has caught up.
 	Running Phase = runner.Running
 	// Failing tries again, after repeated errors or an error of the state directory. A task also
-	// has this phase, and goes on, while all records of an input go to the dead letters, and once
-	// equal keys were found in different partitions.
+	// has this phase, and goes on, while all records of an input go to the dead letters.
 	Failing Phase = runner.Failing
 )
 

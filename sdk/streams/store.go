@@ -20,6 +20,8 @@ type Store[K, V any] struct {
 	keys     sdk.Codec[K]
 	values   sdk.Codec[V]
 	lifetime *time.Duration
+	// decode decodes a row for a processor, which may write it back.
+	decode func(stored []byte) row[V]
 }
 
 // AnyStore is a Store with any types.
@@ -52,7 +54,8 @@ func NewStore[K, V any](t *Topology, name string, keys sdk.Codec[K], values sdk.
 	t.require("the store "+name, keys, values)
 	keys = asKeys(keys)
 	store := t.graph.AddStore(&graph.Store{Name: name, Kind: "table", Keys: describeKeys(keys, keyOfRow)})
-	return Store[K, V]{t, store, storing(t, "the store "+name, keys), storing(t, "the store "+name, values), new(time.Duration)}
+	keys, values = storing(t, "store", name, keys), storing(t, "store", name, values)
+	return Store[K, V]{t, store, keys, values, new(time.Duration), updating(t, name, values)}
 }
 
 // Expire has each row deleted when the event time of its task has moved on by after since the row's
@@ -103,7 +106,7 @@ func (s Store[K, V]) Get(step AnyStep, key K) (value V, ok bool) {
 	c := step.running()
 	defer c.noteFailure()
 	rows := s.at(c, key)
-	r := decodeRow(s.values, s.store.Name, rows.Get(rows.key))
+	r := s.decode(rows.Get(rows.key))
 	return r.Value, r.OK
 }
 
@@ -142,7 +145,7 @@ func (s Store[K, V]) scan(step AnyStep, bounds func() (from, to []byte)) iter.Se
 		c := step.running()
 		defer c.noteFailure()
 		for key, stored := range s.rows(c).Scan(bounds()) {
-			if !yield(decodeStored(s.keys, s.store.Name, key[1:]), decodeRow(s.values, s.store.Name, stored).Value) {
+			if !yield(decodeStored(s.keys, s.store.Name, key[1:]), s.decode(stored).Value) {
 				return
 			}
 		}

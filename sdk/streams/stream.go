@@ -195,6 +195,6 @@ func (s Stream[K, V]) repartition(name string, partitions int32) Stream[K, V] {
 func (s Stream[K, V]) writeRepartition(name string, partitions int32) graph.Topic {
 	s.flow.topology.require("the repartition "+name, s.keys, s.values)
 	topic := s.flow.topology.graph.AddRepartition(name, partitions)
-	s.storing("the repartition " + name).write(topic)
+	s.storing("repartition", name).write(topic)
 	return topic
 }

@@ -21,6 +21,8 @@ type Table[K, V any] struct {
 	steps []string
 	// lookup returns the row of a key from that store. It serves tasks and queries.
 	lookup func(rows state.Reader, key K) row[V]
+	// decodeSum decodes a row that an aggregate continues. It is nil unless newTable has made the table.
+	decodeSum func(stored []byte) row[V]
 	// wantsOld is true if a later step needs the old value of a change. Tables that are computed from
 	// the same store share it.
 	wantsOld *bool
@@ -55,8 +57,9 @@ type row[V any] struct {
 func newTable[K, V any](t *Topology, step, name string, keys sdk.Codec[K], values sdk.Codec[V]) Table[K, V] {
 	t.require("the table "+name, keys, values)
 	store := t.graph.AddStore(&graph.Store{Name: name, Kind: "table", Step: step, Keys: describeKeys(keys, keyOfRow)})
-	keys, values = storing(t, "the store "+name, keys), storing(t, "the store "+name, values)
+	keys, values = storing(t, "store", name, keys), storing(t, "store", name, values)
 	return Table[K, V]{keys: keys, values: values, store: store, wantsOld: new(bool), lifetime: new(time.Duration), deletion: &deletion[K, V]{},
+		decodeSum: updating(t, name, values),
 		lookup: func(rows state.Reader, key K) row[V] {
 			return decodeRow(values, name, rows.Get(rowKey(nil, encode(keys, key))))
 		}}
@@ -100,9 +103,16 @@ func (w *rowWriter[K, V]) forwardExpired(key, stored []byte, at int64) {
 
 // get returns the row of a key, and prepares update.
 func (w *rowWriter[K, V]) get(key K) row[V] {
+	return decodeRow(w.table.values, w.table.store.Name, w.load(key))
+}
+
+// getSum is get for an update that builds on the row.
+func (w *rowWriter[K, V]) getSum(key K) row[V] { return w.table.decodeSum(w.load(key)) }
+
+func (w *rowWriter[K, V]) load(key K) (stored []byte) {
 	w.key = rowKey(w.key[:0], encode(w.table.keys, key))
 	w.stored = w.store.Get(w.key)
-	return decodeRow(w.table.values, w.table.store.Name, w.stored)
+	return w.stored
 }
 
 // set replaces or deletes the row of a key.

@@ -47,7 +47,7 @@ func (s Stream[K, V]) VersionedTable(name string, history time.Duration) Version
 	store := g.AddStore(&graph.Store{Name: name, Kind: "versioned table", Clocked: true, Versioned: true, Step: graph.StepTable,
 		Keys: describeKeys(s.keys, keyOfRow)})
 	watchPartitions(s.flow.topology, "the table "+name, name, s.keyed(store))
-	s = s.storing("the store " + name)
+	s = s.storing("store", name)
 	s.flow.connect(func(t *task.Task) func(event[K, V]) {
 		w := &versionWriter{store: t.Store(name), history: history.Milliseconds()}
 		w.obsolete = state.NewAgenda(w.store, state.EventAgenda)

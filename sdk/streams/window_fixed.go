@@ -24,7 +24,7 @@ func (w fixedWindows[K, V, A]) update(e event[K, V], key []byte) bool {
 	for start := first; start <= e.time; start += l.Advance {
 		rowKey := w.rowKey(key, start)
 		old := w.store.Get(rowKey)
-		sum, stored := w.with(w.decode(old), e, l.At(start))
+		sum, stored := w.with(w.decodeSum(old), e, l.At(start))
 		if stored == nil {
 			w.store.Delete(rowKey)
 		} else {

@@ -27,7 +27,7 @@ func (w sessionWindows[K, V, A]) update(e event[K, V], key []byte) bool {
 	merged, sum := point, row[A]{time: state.NoTime}
 	for _, s := range touched {
 		merged = window.Span{Start: min(merged.Start, s.Start), End: max(merged.End, s.End)}
-		later := w.decode(s.Aggregate)
+		later := w.decodeSum(s.Aggregate)
 		if sum.OK {
 			later.Value = w.merge(e.key, sum.Value, later.Value)
 		}

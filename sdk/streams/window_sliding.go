@@ -46,7 +46,7 @@ func (w *slidingWindows[K, V, A]) update(e event[K, V], key []byte) bool {
 		return false
 	}
 	for _, p := range containing {
-		sum, stored := w.with(w.decode(p.Aggregate()), e, w.layout.At(p.start))
+		sum, stored := w.with(w.decodeSum(p.Aggregate()), e, w.layout.At(p.start))
 		w.replace(e.key, key, p, window.NewPiece(p.Defined() || p.start == left, stored), sum)
 	}
 	if !right.Defined() {

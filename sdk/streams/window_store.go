@@ -20,9 +20,9 @@ func aggregateWindows[K, V, A any](s Stream[K, V], w *windowing, a aggregation[K
 	s.flow.topology.require("the aggregate "+a.name, s.keys, a.values)
 	storeKeys := describeKeys(s.keys, w.keyOfWindow)
 	watchPartitions(s.flow.topology, "the aggregate "+a.name, a.name, s.keyed(nil))
-	s.keys = storing(s.flow.topology, "the store "+a.name, s.keys)
-	a.values = storing(s.flow.topology, "the store "+a.name, a.values)
-	layout := w.layout()
+	s.keys = storing(s.flow.topology, "store", a.name, s.keys)
+	a.values = storing(s.flow.topology, "store", a.name, a.values)
+	layout, decodeSum := w.layout(), updating(s.flow.topology, a.name, a.values)
 	out := Table[Windowed[K], A]{keys: windowKeys(s.keys), values: a.values, wantsOld: new(bool), rekeyed: true, final: w.onClose,
 		deletion: &deletion[Windowed[K], A]{}}
 	out.store = s.flow.topology.graph.AddStore(&graph.Store{Name: a.name, Kind: w.kind(), Retention: w.size + w.grace + w.retention,
@@ -37,7 +37,7 @@ func aggregateWindows[K, V, A any](s Stream[K, V], w *windowing, a aggregation[K
 	}
 	s.flow.connect(func(t *task.Task) func(event[K, V]) {
 		rows := &windowStore[K, V, A]{aggregation: a, layout: layout, keys: s.keys, task: t, store: t.Store(a.name),
-			next: out.changes.next(t), wantsOld: *out.wantsOld, deletion: out.deletion}
+			next: out.changes.next(t), wantsOld: *out.wantsOld, deletion: out.deletion, decodeSum: decodeSum}
 		operator, afterRepartition := rows.operator(), s.flow.node.AfterRepartition()
 		if w.onClose {
 			rows.agenda = state.NewAgenda(rows.store, state.EventAgenda)
@@ -73,6 +73,8 @@ type windowStore[K, V, A any] struct {
 	wantsOld bool
 	deletion *deletion[Windowed[K], A]
 	scratch  []byte
+	// decodeSum is decode for an aggregate that is continued.
+	decodeSum func(stored []byte) row[A]
 }
 
 func (w *windowStore[K, V, A]) operator() windowOperator[K, V] {

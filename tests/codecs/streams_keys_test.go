@@ -120,7 +120,11 @@ func TestGlobalTablesWaitForTheSchemaOfAKey(t *testing.T) {
 	topology := streams.NewTopology()
 	all := streams.FromGlobalTable(topology, "customers", "all", schema.Avro[customerKey](p.registry), sdk.String())
 	streams.From(topology, "in", sdk.String(), sdk.String()).To("out")
-	app := must(streams.NewApp(w.client, "app", topology, streams.Config{InMemory: true}))
+	config := streams.Config{InMemory: true}
+	err := must(streams.NewApp(w.client, "app", topology, config)).Run(w.ctx)
+	w.fails(err, nil, "the key at offset 0 of customers/0", `AllowLossyCodec("all")`)
+	topology.AllowLossyCodec("all")
+	app := must(streams.NewApp(w.client, "app", topology, config))
 	w.background(app.Run)
 	p.recoverAfter(w, 1)
 	w.ok(app.AwaitRunning(w.ctx))

@@ -52,7 +52,11 @@ func TestStreamsEvolveTheirStores(t *testing.T) {
 
 	// The program is rolled back.
 	w.ok(topic(w, "orders", schema.Avro[order](w.registry)).Produce(w.ctx, "3", order{"a", 1}))
-	stop = w.runApp(sums(w.registry, func(o order, sum before) before { return before{sum.Cents + int32(o.Cents)} }))
+	earlier := sums(w.registry, func(o order, sum before) before { return before{sum.Cents + int32(o.Cents)} })
+	err := must(streams.NewApp(w.client, "app", earlier, streams.Config{InMemory: true})).Run(w.ctx)
+	w.fails(err, nil, "the store sums has the field Orders", `AllowLossyCodec("sums")`)
+	earlier.AllowLossyCodec("sums")
+	stop = w.runApp(earlier)
 	w.same(values(first(w, "sums", schema.Avro[before](w.registry, schema.Name("Sum")), 3)), []before{{5}, {12}, {13}})
 	w.ok(stop())
 	w.same(slices.Sorted(slices.Values(must(w.api.Subjects(w.ctx)))), []string{"orders-value", "sums-value"})

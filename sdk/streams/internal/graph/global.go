@@ -8,18 +8,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/sdk"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 )
 
-// GlobalWrites returns what records of its topic change in the store of a global table. It calls
-// skipped for each record whose key cannot be decoded. An error is that of the database, or one
-// with which a codec asks to wait or to stop.
+// GlobalWrites returns what records of its topic change in the store of a global table. An error is that
+// of the database, or one that asks to wait or to stop. A key that cannot be decoded stops, unless
+// isLossy lets its record be skipped.
 //
 // With Key, the records of one key can be in several partitions, which are read in any order. The
 // area Index then has the time and the partition of each key's last record, and an earlier record
 // of another partition is left out.
 func (s *Store) GlobalWrites(ctx context.Context, rows state.Getter, records []*kgo.Record,
-	skipped func(*kgo.Record, error)) ([]state.Write, error) {
+	isLossy bool) ([]state.Write, error) {
 	if s.Key == nil {
 		return state.GlobalWrites(s.Row, records...), nil
 	}
@@ -33,9 +34,12 @@ func (s *Store) GlobalWrites(ctx context.Context, rows state.Getter, records []*
 		if verdict := fault.VerdictOf(err); verdict.Stop || verdict.Pause > 0 {
 			return nil, fmt.Errorf("a key of %s: %w", s.Topic, err)
 		}
-		if err != nil {
-			skipped(r, err)
+		if err != nil && isLossy {
 			continue
+		}
+		if err != nil {
+			return nil, sdk.Stop(fmt.Errorf("the global table %s cannot decode the key at offset %d of %s/%d (%w): correct its "+
+				"codec, or call Topology.AllowLossyCodec(%[1]q) to skip such records", s.Name, r.Offset, s.Topic, r.Partition, err))
 		}
 		index := append([]byte{state.Index}, key...)
 		last := places[string(index)]

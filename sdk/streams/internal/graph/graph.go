@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -27,13 +26,15 @@ type Graph struct {
 	Exposed map[string]*query.Source
 	// Retired has names of stores and repartitions that may be left unused.
 	Retired []string
-	// StartEmpty has names of new stores that may lack earlier rows.
+	// StartEmpty has names of new stores that may lack earlier rows, and of repartitions that may have
+	// been deleted.
 	StartEmpty []string
-	Meetings   []*Meeting
-	// Losses has an error for each store or repartition whose codec has lost a part of a value. Tasks
-	// add to it.
-	Losses   sync.Map
-	mistakes []error
+	// MisplacedKeys has names of stores whose steps may get a key in several tasks.
+	MisplacedKeys []string
+	// LossyCodecs has names of stores and repartitions whose codecs may lose a part of their data.
+	LossyCodecs []string
+	Meetings    []*Meeting
+	mistakes    []error
 }
 
 // Node is a step.

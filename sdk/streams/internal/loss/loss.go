@@ -2,9 +2,12 @@
 //
 // It looks for what codecs lose without an error: unexported fields, and the types in interfaces.
 // It trusts types that marshal themselves, and passes over locks and fields with the tag "-".
+//
+// Dropped finds the opposite loss: a field of stored bytes that the type lacks.
 package loss
 
 import (
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"fmt"
@@ -22,14 +25,6 @@ const (
 	depthMax    = 16
 	elementsMax = 64
 )
-
-// Loss is a part of a value that its bytes lack.
-type Loss struct {
-	// Detail names the part, and the remedy.
-	Detail string
-	// Fields is true if fields of a struct are lost, and Total if nothing is left of it.
-	Fields, Total bool
-}
 
 var marshalers = []reflect.Type{reflect.TypeFor[json.Marshaler](), reflect.TypeFor[encoding.TextMarshaler](),
 	reflect.TypeFor[encoding.BinaryMarshaler](), reflect.TypeFor[msgpack.Marshaler](), reflect.TypeFor[msgpack.CustomEncoder](),
@@ -113,25 +108,20 @@ func IsEmpty(v reflect.Value) bool {
 	return v.IsZero()
 }
 
-// Find returns what decoded lacks of value, or nil. The larger of two losses comes first.
-func Find[T any](value, decoded T) (found *Loss) {
-	note := func(l Loss, format string, args ...any) {
-		if found == nil || l.Total && !found.Total || l.Fields && !found.Fields {
-			l.Detail = fmt.Sprintf(format, args...)
-			found = &l
-		}
-	}
+// Find describes the first part of value that decoded lacks, with the remedy. It returns "" if
+// there is none.
+func Find[T any](value, decoded T) (found string) {
+	note := func(format string, args ...any) { found = cmp.Or(found, fmt.Sprintf(format, args...)) }
 	walk(reflect.ValueOf(&value).Elem(), reflect.ValueOf(&decoded).Elem(), 0, func(a, b reflect.Value) {
 		if a.Type() != b.Type() {
 			if !isSameNumber(a, b) {
-				note(Loss{}, "a %v in an interface comes back as a %v: use a concrete type", a.Type(), b.Type())
+				note("a %v in an interface comes back as a %v: use a concrete type", a.Type(), b.Type())
 			}
 			return
 		}
 		var lost []string
-		stored, promoted := false, hasPromotedMarshaler(a.Type())
+		promoted := hasPromotedMarshaler(a.Type())
 		for f, field := range a.Fields() {
-			stored = stored || counts(f) && isVisible(f) || !IsEmpty(b.FieldByIndex(f.Index))
 			if counts(f) && (promoted || !isVisible(f)) && !IsEmpty(field) && IsEmpty(b.FieldByIndex(f.Index)) {
 				lost = append(lost, f.Name)
 			}
@@ -139,11 +129,10 @@ func Find[T any](value, decoded T) (found *Loss) {
 		switch {
 		case len(lost) == 0:
 		case unicode.IsUpper([]rune(lost[0])[0]):
-			note(Loss{Fields: true, Total: true}, "%v embeds a type that marshals itself, which leaves out %s: give the embedded field a name",
+			note("%v embeds a type that marshals itself, which leaves out %s: give the embedded field a name",
 				a.Type(), lost[0])
 		default:
-			note(Loss{Fields: true, Total: !stored},
-				"the unexported fields of %v are lost (%s): export them, or tag those that need no storing with `json:\"-\"`",
+			note("the unexported fields of %v are lost (%s): export them, or tag those that need no storing with `json:\"-\"`",
 				a.Type(), strings.Join(lost, ", "))
 		}
 	})
@@ -155,27 +144,6 @@ func hasPromotedMarshaler(t reflect.Type) bool { return hasMarshaler(t) && !mars
 func isSameNumber(a, b reflect.Value) bool {
 	isNumber := func(v reflect.Value) bool { return v.CanInt() || v.CanUint() || v.CanFloat() }
 	return isNumber(a) && isNumber(b) && b.Convert(a.Type()).Equal(a)
-}
-
-// Diverge reports whether two values differ in the number, the text or the length of an unexported
-// field.
-func Diverge[T any](x, y T) (differ bool) {
-	walk(reflect.ValueOf(&x).Elem(), reflect.ValueOf(&y).Elem(), 0, func(a, b reflect.Value) {
-		if a.Type() != b.Type() {
-			return
-		}
-		for f, one := range a.Fields() {
-			other := b.FieldByIndex(f.Index)
-			switch {
-			case !counts(f) || isVisible(f):
-			case one.Kind() == reflect.Slice || one.Kind() == reflect.Map:
-				differ = differ || one.Len() != other.Len()
-			case one.CanInt() || one.CanUint() || one.CanFloat() || one.Kind() == reflect.String:
-				differ = differ || fmt.Sprint(one) != fmt.Sprint(other)
-			}
-		}
-	})
-	return differ
 }
 
 // walk calls visit for the structs that two values have in the same visible places, and for the

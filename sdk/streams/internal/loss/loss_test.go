@@ -42,18 +42,17 @@ func verdictOf[T any](value T) string {
 	switch {
 	case err != nil:
 		return err.Error()
-	case found == nil:
+	case found == "":
 		return "kept"
 	case !Possible(reflect.TypeFor[T]()):
 		return "not expected"
-	case found.Total:
-		return "total: " + found.Detail
 	}
-	return "partial: " + found.Detail
+	return found
 }
 
 func TestFind(t *testing.T) {
-	const total, partial = "total: the unexported fields of loss.hidden are lost (sum)", "partial: the unexported fields of loss.partly are lost (count)"
+	const total = "the unexported fields of loss.hidden are lost (sum)"
+	const partial = "the unexported fields of loss.partly are lost (count)"
 	for i, c := range [][2]string{
 		{verdictOf(hidden{1}), total},
 		{verdictOf(&hidden{1}), total},
@@ -63,13 +62,13 @@ func TestFind(t *testing.T) {
 		{verdictOf(struct {
 			P partly
 			H [1]hidden
-		}{partly{1, 1}, [1]hidden{{1}}}), total},
+		}{partly{1, 0}, [1]hidden{{1}}}), total},
 		{verdictOf(partly{0, 1}), partial},
 		{verdictOf(struct{ partly }{partly{1, 1}}), partial},
-		{verdictOf(map[string]any{"a": visible{1}}), "partial: a loss.visible in an interface comes back as a map"},
-		{verdictOf([]any{int64(1<<60 + 1)}), "partial: a int64 in an interface comes back as a float64"},
-		{verdictOf(stamped{time.Unix(1, 0), 1}), "total: loss.stamped embeds a type that marshals itself"},
-		{verdictOf(&stamped{time.Unix(1, 0), 1}), "total: loss.stamped embeds a type that marshals itself"},
+		{verdictOf(map[string]any{"a": visible{1}}), "a loss.visible in an interface comes back as a map"},
+		{verdictOf([]any{int64(1<<60 + 1)}), "a int64 in an interface comes back as a float64"},
+		{verdictOf(stamped{time.Unix(1, 0), 1}), "loss.stamped embeds a type that marshals itself"},
+		{verdictOf(&stamped{time.Unix(1, 0), 1}), "loss.stamped embeds a type that marshals itself"},
 		{verdictOf(partly{1, 0}), "kept"},
 		{verdictOf([]any{1, "a", nil}), "kept"},
 		{verdictOf(tagged{1, 1}), "kept"},

@@ -140,14 +140,6 @@ func (w *Watch) Err() error {
 	return nil
 }
 
-// IsProven reports whether a key was seen in a wrong partition. Different partitioners alone harm
-// no result while the inputs have no key in common.
-func (w *Watch) IsProven() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.split != nil
-}
-
 // Foreign reports whether any key was in another partition than Java would choose.
 func (w *Watch) Foreign() bool {
 	w.mu.Lock()

@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/troupe-broker/troupe/internal/client/link"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 	"github.com/troupe-broker/troupe/sdk/streams/internal/task"
@@ -34,8 +32,6 @@ type activeTask struct {
 	// sealed has the positions of the inputs at the last seal.
 	sealed   map[string]int64
 	upstream upstream
-	// jumps are for the next batch.
-	jumps []error
 	// inFlight is the batch that the committer has. Its result arrives in outcome.
 	inFlight *batch
 	outcome  chan error
@@ -113,14 +109,20 @@ func (a *activeTask) run(ctx context.Context) error {
 			return errors.Join(err, failed)
 		}
 	}
-	if _, byOperator := errors.AsType[stopped](err); (err == nil || byOperator) && a.changed() {
-		if _, failure := a.task.Flush(false); failure != nil {
-			return err // the task's next owner repeats the batch
-		}
-		a.seal()
-		err = errors.Join(err, a.finishCommit(<-a.outcome))
+	_, byOperator := errors.AsType[stopped](err)
+	_, isGap := errors.AsType[repartitionGap](err)
+	isOrderly := err == nil || byOperator
+	if needsCommit := isGap || isOrderly && a.changed(); !needsCommit {
+		return err
 	}
-	return err
+	if _, failure := a.task.Flush(false); failure != nil {
+		return err // the task's next owner repeats the batch
+	}
+	failed := a.commitNow()
+	if isGap && failed == nil {
+		return fatal(err)
+	}
+	return errors.Join(err, failed)
 }
 
 // turn attends to commits, and then processes records or waits.
@@ -147,11 +149,11 @@ func (a *activeTask) turn(ctx context.Context) error {
 	}
 	if a.inFlight == nil && !a.commitAt.IsZero() && (!now.Before(a.commitAt) || a.task.Bytes() >= room) {
 		flushed, err := a.flush(now)
+		if err == nil && flushed {
+			err = a.seal()
+		}
 		if err != nil {
 			return err
-		}
-		if flushed {
-			a.seal()
 		}
 	}
 	a.setAlarm(now)
@@ -229,19 +231,17 @@ func (a *activeTask) process(wall int64, room int) (worked bool, err error) {
 	return true, nil
 }
 
-// noteJump leaves the report for a repartition to the next commit. That fails if another copy has
+// repartitionGap is the error for records of a repartition that are gone unprocessed. It ends the
+// application only after a commit of the offset before them. That commit fails if another copy has
 // taken the task, and deleted the records that it has processed.
-func (a *activeTask) noteJump(in *input, err error) {
-	err = fmt.Errorf("%s/%d: %w", in.Topic, a.id.Partition, err)
-	if in.Repartition == nil {
-		a.logJump(err)
-	} else {
-		a.jumps = append(a.jumps, err)
-	}
-}
+type repartitionGap struct{ error }
 
-func (a *activeTask) logJump(err error) {
-	a.session.log(kgo.LogLevelError, "an input is not what the task has read so far", "task", a.id, "err", err)
+// gapAt returns the repartitionGap for a delivery that jumps.
+func (a *activeTask) gapAt(in *input, d *link.Delivery) error {
+	app := a.session.plan.App
+	return repartitionGap{fmt.Errorf("%s/%d: %v. Stop all copies. Then run 'troupe streams reset %s' to compute all again, "+
+		"or 'troupe group seek %s %s:%d=%d' to go on with incomplete results",
+		in.Topic, a.id.Partition, d.Jump, app, app, in.Topic, a.id.Partition, d.Next)}
 }
 
 // passTime lets event time follow the wall clock when the task has been idle for the timeout.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/internal/client/fault"
@@ -96,6 +96,9 @@ func (r *Runner) claimTopics(ctx context.Context, described map[string]link.Topi
 	if err := c.checkState(ctx); err != nil {
 		return nil, err
 	}
+	if err := c.checkMisplaced(ctx); err != nil {
+		return nil, err
+	}
 	if err := c.awaitRetired(ctx); err != nil {
 		return nil, err
 	}
@@ -133,7 +136,7 @@ func (c *claims) claim(ctx context.Context) error {
 	if err := c.checkAdopted(ctx, fresh); err != nil {
 		return err
 	}
-	if err := c.reportDeleted(ctx, unproven); err != nil {
+	if err := c.checkDeleted(ctx, unproven); err != nil {
 		return err
 	}
 	if err := c.writeManifest(ctx, changed); err != nil {
@@ -142,23 +145,46 @@ func (c *claims) claim(ctx context.Context) error {
 	return c.checkRivals(ctx, fresh)
 }
 
-// reportDeleted logs the repartitions whose topics are not those in the manifest. Nothing shows
-// whether they had unprocessed records.
-func (c *claims) reportDeleted(ctx context.Context, entries []manifest.Entry) error {
+// checkDeleted returns an error if the topic of a repartition is not the one in the manifest.
+// Nothing shows whether it had unprocessed records. The topic is not created again, so that it can
+// be undeleted.
+func (c *claims) checkDeleted(ctx context.Context, entries []manifest.Entry) error {
 	for _, e := range entries {
 		was, _ := c.manifest.Find(e.Type, e.Name)
-		if e.Type != manifest.Repartition || was.TopicID == "" || was.Unused {
+		wasInUse := e.Type == manifest.Repartition && was.TopicID != "" && !was.Unused
+		if !wasInUse || slices.Contains(c.plan.StartEmpty, e.Name) {
 			continue
 		}
 		now, err := c.client.Describe(ctx, e.Topic) // another copy may just have created it
 		if err != nil {
 			return fault.Explain(e.Topic, err)
 		}
-		if !was.Covers(now.ID) {
-			c.log(kgo.LogLevelError, "a repartition topic was deleted, and results lack the records that were waiting in it", "topic", e.Topic)
+		if was.Covers(now.ID) {
+			continue
 		}
+		if now.Partitions == 0 {
+			if err := c.confirmMissing(ctx, e.Topic); err != nil {
+				return err
+			}
+		}
+		return fatal(fmt.Errorf("the repartition topic %s was deleted, and results would lack the records that were waiting in it: "+
+			"undelete it, or run 'troupe streams reset %s' to compute all again. If its lag was 0, call Topology.StartEmpty(%q)",
+			e.Topic, c.plan.App, e.Name))
 	}
 	return nil
+}
+
+// confirmMissing returns an error unless the controller lacks a topic too. A broker's metadata can
+// be behind.
+func (r *Runner) confirmMissing(ctx context.Context, topic string) error {
+	created, err := kadm.NewClient(r.client.Kafka()).ValidateCreateTopics(ctx, -1, -1, nil, topic)
+	switch refusal := created[topic].Err; {
+	case errors.Is(refusal, kerr.TopicAlreadyExists):
+		return errCreated
+	case kerr.IsRetriable(refusal):
+		return refusal
+	}
+	return err
 }
 
 func (r *Runner) writeManifest(ctx context.Context, entries []manifest.Entry) error {

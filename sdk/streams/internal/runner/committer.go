@@ -26,8 +26,6 @@ type batch struct {
 	tenure int
 	*task.Sealed
 	sealedAt time.Time
-	// jumps has the errors of repartitions that have skipped records, or gone back.
-	jumps []error
 	// changelogs has an entry for each store.
 	changelogs []changelogWrite
 	// offsets has the next offset of each input.

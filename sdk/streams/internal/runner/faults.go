@@ -23,8 +23,6 @@ type faults struct {
 
 	mu      sync.Mutex
 	streaks map[*graph.Part][]*namedStreak
-	// logged has the meetings, the suspicious watches and the places of losses that are in the log.
-	logged map[any]bool
 }
 
 // namedStreak is the streak of an input or a store in all tasks.
@@ -35,7 +33,7 @@ type namedStreak struct {
 
 func newFaults(s *session) *faults {
 	f := &faults{session: s, watches: map[any]*placement.Watch{}, meetings: map[*graph.Part][]*graph.Meeting{},
-		streaks: map[*graph.Part][]*namedStreak{}, logged: map[any]bool{}}
+		streaks: map[*graph.Part][]*namedStreak{}}
 	for _, m := range s.plan.Meetings {
 		part := s.plan.PartOf(m.Store)
 		if s.layout.partitions[part] == 1 {
@@ -58,7 +56,6 @@ func newFaults(s *session) *faults {
 
 // noteCommit takes what a task has committed, and logs the faults that begin or end with it.
 func (f *faults) noteCommit(part *graph.Part, sealed *task.Sealed) {
-	s := f.session
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for i, streak := range sealed.Streaks.Inputs {
@@ -66,29 +63,6 @@ func (f *faults) noteCommit(part *graph.Part, sealed *task.Sealed) {
 	}
 	for store, streak := range sealed.Streaks.Results {
 		f.append(part, "results of "+store, streak)
-	}
-	for _, m := range f.meetings[part] {
-		f.logMisplaced(m)
-	}
-	for place, err := range s.plan.Losses.Range {
-		if !f.logged[place] {
-			f.logged[place] = true
-			s.log(kgo.LogLevelError, "a codec loses a part of its values", "err", err)
-		}
-	}
-}
-
-func (f *faults) logMisplaced(m *graph.Meeting) {
-	s, watch := f.session, f.watches[m]
-	isProven := watch.IsProven()
-	switch err := f.misplaced(m); {
-	case err == nil || f.logged[m]:
-	case isProven:
-		f.logged[m] = true
-		s.log(kgo.LogLevelError, "results are incomplete, because equal keys are in different partitions", "err", err)
-	case !f.logged[watch]:
-		f.logged[watch] = true
-		s.log(kgo.LogLevelError, "results may be incomplete, because inputs have different partitioners", "err", err)
 	}
 }
 
@@ -113,15 +87,6 @@ func (f *faults) describe(s *namedStreak) error {
 	return fmt.Errorf("the last %d %s have all gone to the dead letters in %s: %v", s.Failed, s.name, f.session.config.DeadLetters, s.Reason)
 }
 
-func (f *faults) misplaced(m *graph.Meeting) error {
-	evidence := f.watches[m].Err()
-	if evidence == nil {
-		return nil
-	}
-	return fmt.Errorf("%s needs all records of a key in one task, but %w: pass its inputs through Repartition with the same codec for keys, "+
-		"and run 'troupe streams reset %s'", m.Step, evidence, f.session.plan.App)
-}
-
 // of returns the first fault of a part, or nil.
 func (f *faults) of(part *graph.Part) error {
 	f.mu.Lock()
@@ -129,11 +94,6 @@ func (f *faults) of(part *graph.Part) error {
 	for _, streak := range f.streaks[part] {
 		if streak.AllFail() {
 			return f.describe(streak)
-		}
-	}
-	for _, m := range f.meetings[part] {
-		if f.watches[m].IsProven() {
-			return f.misplaced(m)
 		}
 	}
 	return nil

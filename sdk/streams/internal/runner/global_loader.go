@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -153,8 +154,9 @@ func (l *globalLoader) apply(ctx context.Context, p *globalPartition, d *link.De
 	if !moved {
 		return nil
 	}
+	isLossy := slices.Contains(l.session.plan.LossyCodecs, l.name)
 	for {
-		writes, err := l.table.GlobalWrites(ctx, l.store, d.Records, l.logSkipped)
+		writes, err := l.table.GlobalWrites(ctx, l.store, d.Records, isLossy)
 		pause := fault.VerdictOf(err).Pause
 		switch {
 		case err == nil:
@@ -164,12 +166,5 @@ func (l *globalLoader) apply(ctx context.Context, p *globalPartition, d *link.De
 		case l.warnings.allow():
 			l.session.warn("a global table waits for its schema registry", "store", l.name, "err", err)
 		}
-	}
-}
-
-func (l *globalLoader) logSkipped(r *kgo.Record, reason error) {
-	if l.warnings.allow() {
-		l.session.log(kgo.LogLevelError, "a global table lacks a record whose key cannot be decoded", "topic", r.Topic,
-			"partition", r.Partition, "offset", r.Offset, "err", reason)
 	}
 }

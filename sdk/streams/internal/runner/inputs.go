@@ -2,6 +2,7 @@ package runner
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -131,6 +132,9 @@ func (a *activeTask) fetch(in *input) (took bool, err error) {
 	if d.Err != nil {
 		return false, d.Err
 	}
+	if d.Jump != nil && in.Repartition != nil {
+		return false, a.gapAt(in, d)
+	}
 	if errors.Is(d.Jump, sdk.ErrLogReplaced) {
 		if in.waiting > 0 {
 			in.jumped = d
@@ -140,7 +144,8 @@ func (a *activeTask) fetch(in *input) (took bool, err error) {
 	}
 	in.jumped = nil
 	if d.Jump != nil {
-		a.noteJump(in, d.Jump)
+		a.session.log(kgo.LogLevelError, "an input is not what the task has read so far", "task", a.id,
+			"err", fmt.Errorf("%s/%d: %w", in.Topic, a.id.Partition, d.Jump))
 	}
 	a.progress.raiseEnd(in.Topic, d.HighWatermark)
 	in.next = d.Next

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -37,12 +38,11 @@ func (c *claims) awaitRetired(ctx context.Context) error {
 		}
 		err = c.persist(ctx, "a retired repartition", func() error {
 			groups, groupErr := admin.DescribeGroups(ctx, app)
-			left, err := c.hasLeftovers(ctx, c.topics[e.Topic], ends)
+			left, err := c.hasLeftovers(ctx, c.topics[e.Topic], ends, nil)
 			if err != nil || !left {
 				return err
 			}
-			err = fmt.Errorf("the retired repartition %s has records that are not processed: run the old topology until 'troupe group describe "+
-				"%s' shows no lag, or skip them with 'troupe group reset %s --topic %s --to end'", e.Name, app, app, e.Topic)
+			err = errLeftovers(app, e.Topic)
 			c.starting.set(err)
 			if g := groups[app]; groupErr == nil && len(g.Members) == 0 && !kerr.IsRetriable(g.Err) {
 				return fatal(err)
@@ -66,8 +66,10 @@ func (r *Runner) endsOf(ctx context.Context, topic string) (map[int32]kadm.Liste
 }
 
 // hasLeftovers reports whether a topic has a record between the committed offsets and ends. Markers
-// and aborted records take offsets too, so it reads them.
-func (r *Runner) hasLeftovers(ctx context.Context, topic link.Topic, ends map[int32]kadm.ListedOffset) (bool, error) {
+// and aborted records take offsets too, so it reads them. saved stands in for the offsets that the
+// group has lost.
+func (r *Runner) hasLeftovers(ctx context.Context, topic link.Topic, ends map[int32]kadm.ListedOffset,
+	saved map[int32]int64) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, leftoverTimeout)
 	defer cancel()
 	committed, err := r.committedOffsets(ctx)
@@ -81,9 +83,12 @@ func (r *Runner) hasLeftovers(ctx context.Context, topic link.Topic, ends map[in
 	}
 	defer feed.Close()
 	for partition, end := range ends {
-		from := int64(link.FromStart)
-		if o, found := committed.Lookup(topic.Name, partition); found && o.At > 0 {
+		from := saved[partition]
+		if o, found := committed.Lookup(topic.Name, partition); found && o.At >= 0 {
 			from = o.At
+		}
+		if from <= 0 {
+			from = link.FromStart
 		}
 		if found, err := hasRecord(ctx, feed, partition, from, end.Offset); found || err != nil {
 			return found, err
@@ -123,14 +128,14 @@ func firstRecords(ctx context.Context, feed link.Feed, partition int32, from, en
 	}
 }
 
-// watchLeftovers logs each repartition topic that has records and no task. The copies of an old
-// topology write such records until they lose their tasks.
+// watchLeftovers ends the application if a repartition topic has records and no task. The copies of
+// another topology write such records until they lose their tasks, and can still process them.
 func (s *session) watchLeftovers(ctx context.Context) {
 	if len(s.layout.unread) == 0 {
 		return
 	}
 	for failures := 1; ctx.Err() == nil; failures++ {
-		if s.group.trouble.get() != nil || s.logLeftovers(ctx) != nil {
+		if s.group.trouble.get() != nil || s.checkLeftovers(ctx) != nil {
 			requestBackoff.Wait(ctx, failures)
 		} else {
 			delay.For(ctx, leftoverInterval)
@@ -138,7 +143,7 @@ func (s *session) watchLeftovers(ctx context.Context) {
 	}
 }
 
-func (s *session) logLeftovers(ctx context.Context) error {
+func (s *session) checkLeftovers(ctx context.Context) error {
 	topics, err := s.describe(ctx, s.layout.unread)
 	if err != nil {
 		return err
@@ -151,13 +156,24 @@ func (s *session) logLeftovers(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		left, err := s.hasLeftovers(ctx, topic, ends)
+		saved, err := s.savedOffsets(ctx, topic)
 		if err != nil {
 			return err
 		}
+		left, err := s.hasLeftovers(ctx, topic, ends, saved)
+		// The other topology may have taken the tasks back meanwhile.
+		if err := cmp.Or(err, s.group.trouble.get()); err != nil {
+			return err
+		}
 		if left {
-			s.log(kgo.LogLevelError, "a repartition topic has records that this topology does not read", "topic", name)
+			s.end(fatal(errLeftovers(s.plan.App, name)))
 		}
 	}
 	return nil
+}
+
+func errLeftovers(app, topic string) error {
+	return fmt.Errorf("the repartition topic %s has records that are not processed, and this topology does not read it: "+
+		"run the old topology until 'troupe group describe %s' shows no lag, or skip them with "+
+		"'troupe group reset %[2]s --topic %[1]s --to end'", topic, app)
 }

@@ -42,23 +42,48 @@ type positions struct {
 	next     int64
 }
 
-// recoverOffsets adds the copy of the offset for each topic in which the group has none.
-func (w *worker) recoverOffsets(ctx context.Context, point *commitPoint, missing []string) error {
-	s, partition := w.session, w.id.Partition
+// takePositions returns all that is committed by now. The caller gives it back to s.positions.
+func (s *session) takePositions(ctx context.Context) (known *positions, err error) {
 	end, err := s.client.End(ctx, manifest.TopicOf(s.plan.App), positionsPartition)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	var known *positions
 	select {
 	case known = <-s.positions:
 	case <-ctx.Done():
-		return ctx.Err()
+		return nil, ctx.Err()
+	}
+	if err := s.readPositions(ctx, known, end); err != nil {
+		s.positions <- known
+		return nil, err
+	}
+	return known, nil
+}
+
+// savedOffsets returns the copy of the offset in each partition of a topic, or -1.
+func (s *session) savedOffsets(ctx context.Context, topic link.Topic) (map[int32]int64, error) {
+	known, err := s.takePositions(ctx)
+	if err != nil {
+		return nil, err
 	}
 	defer func() { s.positions <- known }()
-	if err := s.readPositions(ctx, known, end); err != nil {
+	offsets := map[int32]int64{}
+	for partition := range topic.Partitions {
+		var saved bookmark
+		saved.add(known.metadata[positionKey(topic.Name, partition)])
+		offsets[partition], _ = saved.end(topic)
+	}
+	return offsets, nil
+}
+
+// recoverOffsets adds the copy of the offset for each topic in which the group has none.
+func (w *worker) recoverOffsets(ctx context.Context, point *commitPoint, missing []string) error {
+	s, partition := w.session, w.id.Partition
+	known, err := s.takePositions(ctx)
+	if err != nil {
 		return err
 	}
+	defer func() { s.positions <- known }()
 	// The group's own bookmark is at least as new, or an operator has removed it with a seek.
 	withBookmark := len(point.offsets) == 0
 	for _, topic := range missing {

@@ -116,6 +116,9 @@ func (r *Runner) Run(ctx context.Context, engine state.Engine) error {
 		if err == nil {
 			r.started = true
 			err = runSession(ctx, r, topics)
+			if failure := r.recordMisplaced(ctx, err); failure != nil {
+				return errors.Join(err, failure)
+			}
 		}
 		replaced := errors.Is(err, kerr.FencedInstanceID)
 		if replaced && fenced.add(time.Now()) {

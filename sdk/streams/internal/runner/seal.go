@@ -10,12 +10,16 @@ import (
 // changed reports whether the task has anything to commit.
 func (a *activeTask) changed() bool {
 	return a.task.Changed() || slices.ContainsFunc(a.inputs, func(in *input) bool { return in.position() != a.sealed[in.Topic] }) ||
-		a.upstream.changed() || a.outlets.changed(a) || len(a.jumps) > 0
+		a.upstream.changed() || a.outlets.changed(a)
 }
 
 // seal hands what the task has processed to the committer. Each batch has the offsets of all
-// inputs, so that the coordinator fences it, and all of them have the same bookmark.
-func (a *activeTask) seal() {
+// inputs, so that the coordinator fences it, and all of them have the same bookmark. It
+// returns an error instead if the results can come from misplaced keys.
+func (a *activeTask) seal() error {
+	if err := a.session.faults.checkPlacement(a.part); err != nil {
+		return err
+	}
 	a.sealed = map[string]int64{}
 	waiting := map[string][]changelogEnd{}
 	for _, in := range a.inputs {
@@ -28,12 +32,20 @@ func (a *activeTask) seal() {
 	a.commitAt = time.Time{}
 	a.inFlight = &batch{task: a.id, tenure: a.tenure, Sealed: sealed, changelogs: slices.Clone(a.changelogs), offsets: a.sealed,
 		times: slices.Concat(a.paces(), a.upstream.seal(), a.outlets.seal(a)), waiting: waiting, sealedAt: time.Now(),
-		jumps: a.jumps, done: func(err error) {
+		done: func(err error) {
 			a.outcome <- err
 			a.interrupt()
 		}}
-	a.jumps = nil
 	a.session.committer.submit(a.inFlight)
+	return nil
+}
+
+// commitNow commits what the task has processed, and waits for the outcome. Nothing is in flight.
+func (a *activeTask) commitNow() error {
+	if err := a.seal(); err != nil {
+		return err
+	}
+	return a.finishCommit(<-a.outcome)
 }
 
 // finishCommit takes the outcome of the batch in flight. Only now do the stores get its writes.
@@ -52,9 +64,6 @@ func (a *activeTask) finishCommit(outcome error) error {
 	if b.Counts.Late > 0 && s.config.LateRecordsByDefault && s.late.allow() {
 		s.warn("records are late, and go to another topic", "task", a.id, "topic", s.layout.lateRecords,
 			"so far", s.Totals.Late.Load())
-	}
-	for _, jump := range b.jumps {
-		a.logJump(jump)
 	}
 	a.changelogs = b.changelogs
 	for i, writes := range b.Writes {
