@@ -74,13 +74,16 @@ type avroSerializer[T any] struct {
 	rows avroRows
 	// sorter returns nil unless the schema has maps.
 	sorter func() *mapSorter
+	goType *description
+	// checksReads and checksWrites are true if a number can be rounded, and the codec must not.
+	checksReads, checksWrites bool
 }
 
 func bindAvro[T any](d *description, own format.Schema, inferred bool) (_ serializer[T], err error) {
 	if d.loss != nil {
 		return nil, d.loss
 	}
-	s := &avroSerializer[T]{itemsMax: int64(d.itemsMax()), raw: avro.IsRawBytes(own)}
+	s := &avroSerializer[T]{itemsMax: int64(d.itemsMax()), raw: avro.IsRawBytes(own), goType: d}
 	s.own, err = avro.Library(own)
 	if err != nil {
 		return nil, err
@@ -94,6 +97,11 @@ func bindAvro[T any](d *description, own format.Schema, inferred bool) (_ serial
 	if err := checkAvroType(parts, d); err != nil {
 		return nil, err
 	}
+	for _, part := range parts {
+		inReading, inWriting := avroRounding(part)
+		s.checksReads = s.checksReads || inReading && !d.allowsRounding
+		s.checksWrites = s.checksWrites || inWriting && !d.allowsRounding
+	}
 	s.as = avro.Reader{Schema: own, Inferred: inferred, Holders: holdersOf(parts)}
 	return s, s.rows.init(s.own, s.as)
 }
@@ -102,6 +110,9 @@ func (*avroSerializer[T]) indexes() []int { return nil }
 
 func (s *avroSerializer[T]) appendPayload(dst []byte, value T) ([]byte, error) {
 	encoded, err := s.own.AppendEncode(dst, &value)
+	if err == nil {
+		err = s.checkWritten(&value, encoded[len(dst):])
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -115,8 +126,37 @@ func (s *avroSerializer[T]) appendPayload(dst []byte, value T) ([]byte, error) {
 	return encoded, nil
 }
 
+// checkWritten refuses a value of which a payload has rounded a number.
+func (s *avroSerializer[T]) checkWritten(value *T, payload []byte) error {
+	if !s.checksWrites {
+		return nil
+	}
+	tree, err := decodeAvro[any](s.own, payload)
+	if err != nil {
+		return err
+	}
+	return s.goType.checkWritten(reflect.ValueOf(value), tree)
+}
+
 func (s *avroSerializer[T]) reader(writer format.Schema) (readFunc[T], error) {
-	return avroReader[T](s.as, writer, s.itemsMax)
+	conversion, err := s.as.Convert(writer)
+	if err != nil {
+		return nil, err
+	}
+	return func(_ []int, payload []byte) (T, error) { return s.convert(conversion, payload) }, nil
+}
+
+// convert is convertAvro that rounds no number.
+func (s *avroSerializer[T]) convert(conversion *avro.Conversion, payload []byte) (T, error) {
+	value, err := convertAvro[T](conversion, payload, s.itemsMax)
+	if err != nil || !s.checksReads {
+		return value, err
+	}
+	tree, err := convertAvro[any](conversion, payload, s.itemsMax)
+	if err != nil {
+		return value, err
+	}
+	return value, s.goType.checkRead(tree, s.goType.root)
 }
 
 func avroReader[T any](as avro.Reader, writer format.Schema, itemsMax int64) (readFunc[T], error) {
@@ -158,7 +198,14 @@ func decodeAvro[T any](resolved *library.Schema, payload []byte) (value T, err e
 
 func (s *avroSerializer[T]) encodeStored(value T) ([]byte, error) {
 	const usualSize = 128
-	return s.own.AppendEncode(append(make([]byte, 0, len(s.rows.header)+usualSize), s.rows.header...), &value)
+	row, err := s.own.AppendEncode(append(make([]byte, 0, len(s.rows.header)+usualSize), s.rows.header...), &value)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.checkWritten(&value, row[len(s.rows.header):]); err != nil {
+		return nil, sdk.Stop(err) // the type is at fault, and not the record that has led to the row
+	}
+	return row, nil
 }
 
 func (s *avroSerializer[T]) decodeStored(data []byte) (value T, err error) {
@@ -173,5 +220,5 @@ func (s *avroSerializer[T]) decodeStored(data []byte) (value T, err error) {
 		_, size := binary.Varint(payload)
 		payload = payload[max(size, 0):]
 	}
-	return convertAvro[T](conversion, payload, s.itemsMax)
+	return s.convert(conversion, payload)
 }

@@ -143,6 +143,7 @@ func (c *codec[T]) prepare(given []Option) (err error) {
 	if err != nil {
 		return err
 	}
+	c.goType.allowsRounding = c.options.rounds
 	if c.language.infer == nil {
 		c.options.useLatest = true
 		b := &binding[T]{name: c.options.name}

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"cmp"
+	"encoding"
 	"reflect"
 	"slices"
 	"strings"
@@ -19,6 +20,12 @@ type description struct {
 	largestItem uintptr
 	// loss refuses a type that would be written in part, whatever its schema is.
 	loss error
+	// floatBits is the size of the smallest float within root, or 0 if there is none.
+	floatBits int
+	// hasArrays is true if root contains an array of a fixed length.
+	hasArrays bool
+	// allowsRounding is true with the option AllowRounding.
+	allowsRounding bool
 }
 
 // dialect is how the encoder of a format finds the fields of a struct.
@@ -80,7 +87,10 @@ func (d *description) add(t reflect.Type, isWritten bool, seen map[visit]bool) {
 	}
 	seen[visit{t, isWritten}] = true
 	switch t.Kind() {
+	case reflect.Float32, reflect.Float64:
+		d.floatBits = min(cmp.Or(d.floatBits, t.Bits()), t.Bits())
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		d.hasArrays = d.hasArrays || t.Kind() == reflect.Array && !implements[encoding.TextUnmarshaler](t)
 		d.largestItem = max(d.largestItem, t.Elem().Size())
 		d.add(t.Elem(), isWritten, seen)
 	case reflect.Interface:

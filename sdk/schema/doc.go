@@ -21,8 +21,8 @@
 // # Limits
 //
 // A struct with only unexported fields is rejected unless it marshals itself. So is a value with a
-// string that is not UTF-8. A number that is read or written as a float is rounded. With the option
-// Text, it can become infinite.
+// string that is not UTF-8. A number that a float would round is neither read nor written, unless
+// the codec has the option AllowRounding. A float holds a number if it prints with the same digits.
 //
 // Avro records are resolved one at a time. So after a change of the type, only those records fail
 // that have a null, a union branch or an enum symbol that the reader's type lacks. The error names
@@ -33,6 +33,7 @@
 //
 //   - A record whose items could take 512 MiB, counting each as the largest item in the Go type.
 //   - An Avro record with more values than one million plus 16 per byte.
+//   - A JSON record with more items in an array than the Go array has.
 //   - A JSON record that would set a field through a property that differs only in case from one in
 //     its schema.
 //

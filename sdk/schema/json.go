@@ -18,9 +18,8 @@ import (
 // that schema before it is written. Properties that T lacks are skipped.
 //
 // Plain JSON without a schema ID is read too. 4.0 is not an integer in Go. JSON follows
-// encoding/json: []byte is a base64 string, null leaves the zero value, arrays are truncated to a
-// fixed length, keys that parse to the same value are merged, and embedded fields with conflicting
-// names are omitted.
+// encoding/json: []byte is a base64 string, null leaves the zero value, keys that parse to the same
+// value are merged, and embedded fields with conflicting names are omitted.
 func JSON[T any](r *Registry, options ...Option) sdk.Codec[T] {
 	return newCodec(r, language[T]{kind: format.JSON, dialect: jsonDialect, infer: inferJSON, bind: bindJSON[T]}, options)
 }
@@ -85,9 +84,20 @@ func (jsonSerializer[T]) encodeStored(value T) ([]byte, error) {
 	return payload, checkJSONText(&value, payload)
 }
 
-func (jsonSerializer[T]) decodeStored(data []byte) (value T, err error) {
-	err = unmarshalExactly(data, &value)
-	return value, err
+func (s jsonSerializer[T]) decodeStored(data []byte) (value T, err error) {
+	d := s.goType
+	if err := unmarshalExactly(data, &value); err != nil {
+		return value, err
+	}
+	mayRound := d.floatBits > 0 && !d.allowsRounding && mayRoundJSON(data, d.floatBits)
+	if !mayRound && !d.hasArrays {
+		return value, nil
+	}
+	var tree any
+	if err := unmarshalExactly(data, &tree); err != nil {
+		return value, err
+	}
+	return value, d.checkRead(tree, d.root)
 }
 
 // unmarshalExactly is json.Unmarshal that rounds no number.

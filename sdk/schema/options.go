@@ -23,6 +23,7 @@ type options struct {
 	lookupOnly bool
 	normalize  bool
 	useLatest  bool
+	rounds     bool
 }
 
 func newOptions(given []Option) (o options, err error) {
@@ -156,6 +157,16 @@ func UseLatest() Option {
 func Normalize() Option {
 	return Option{func(o *options) error {
 		o.normalize = true
+		return nil
+	}}
+}
+
+// AllowRounding lets a codec round a number that a float cannot hold, as Java's do. Otherwise such
+// a record is undecodable, and such a value is not written. Examples are 9007199254740993 in a
+// float64, and 0.123456789 in a float32 or in Avro's float.
+func AllowRounding() Option {
+	return Option{func(o *options) error {
+		o.rounds = true
 		return nil
 	}}
 }
