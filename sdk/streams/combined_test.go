@@ -285,7 +285,9 @@ func TestResultsDoNotDependOnCommits(t *testing.T) {
 			}
 			inFlight = running.Seal()
 			for _, r := range inFlight.Outputs {
-				got = append(got, fmt.Sprintf("%q %s %d", r.Key, r.Value, r.Timestamp.UnixMilli()))
+				if r.Topic == "out" {
+					got = append(got, fmt.Sprintf("%q %s %d", r.Key, r.Value, r.Timestamp.UnixMilli()))
+				}
 			}
 		}
 		runDue := func() {

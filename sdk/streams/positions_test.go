@@ -113,7 +113,7 @@ func TestLostOffsetsDoNotHideLostState(t *testing.T) {
 func TestADeletedRepartitionIsAnError(t *testing.T) {
 	t.Parallel()
 	const topic = "app-by-word-repartition"
-	cluster := embed.Start(t)
+	cluster := embed.Start(t, embed.Set("deleted.topic.retention.ms", "3600000"))
 	cluster.CreateTopic("lines", 1)
 	cluster.Write("lines", kgo.StringRecord("a"))
 	countAgain := func(topology *streams.Topology, want string) {
