@@ -99,8 +99,8 @@ func bindAvro[T any](d *description, own format.Schema, inferred bool) (_ serial
 	}
 	for _, part := range parts {
 		inReading, inWriting := avroRounding(part)
-		s.checksReads = s.checksReads || inReading && !d.allowsRounding
-		s.checksWrites = s.checksWrites || inWriting && !d.allowsRounding
+		s.checksReads = s.checksReads || (inReading && !d.allowsRounding)
+		s.checksWrites = s.checksWrites || (inWriting && !d.allowsRounding)
 	}
 	s.as = avro.Reader{Schema: own, Inferred: inferred, Holders: holdersOf(parts)}
 	return s, s.rows.init(s.own, s.as)

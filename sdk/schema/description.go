@@ -90,7 +90,7 @@ func (d *description) add(t reflect.Type, isWritten bool, seen map[visit]bool) {
 	case reflect.Float32, reflect.Float64:
 		d.floatBits = min(cmp.Or(d.floatBits, t.Bits()), t.Bits())
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
-		d.hasArrays = d.hasArrays || t.Kind() == reflect.Array && !implements[encoding.TextUnmarshaler](t)
+		d.hasArrays = d.hasArrays || (t.Kind() == reflect.Array && !implements[encoding.TextUnmarshaler](t))
 		d.largestItem = max(d.largestItem, t.Elem().Size())
 		d.add(t.Elem(), isWritten, seen)
 	case reflect.Interface:

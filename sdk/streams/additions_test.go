@@ -169,8 +169,10 @@ func TestAnUpdateDropsNoField(t *testing.T) {
 	add := func(_, _ string, a total) total { return total{a.Sum + 1} }
 	type stream = Stream[string, string]
 	for name, build := range map[string]func(stream, sdk.Codec[total]){
-		"by key":   func(in stream, c sdk.Codec[total]) { Aggregate(GroupByKey(in), "sums", add, c) },
-		"tumbling": func(in stream, c sdk.Codec[total]) { Aggregate(Tumbling(GroupByKey(in), time.Hour, 0), "sums", add, c) },
+		"by key": func(in stream, c sdk.Codec[total]) { Aggregate(GroupByKey(in), "sums", add, c) },
+		"tumbling": func(in stream, c sdk.Codec[total]) {
+			Aggregate(Tumbling(GroupByKey(in), time.Hour, 0), "sums", add, c)
+		},
 		"sliding": func(in stream, c sdk.Codec[total]) {
 			Aggregate(Sliding(GroupByKey(in), time.Hour, 0), "sums", add, c)
 		},

@@ -54,8 +54,8 @@ type Config struct {
 	Retries int
 	// DeadLetters is the topic for records that fail, by default APP.dead-letters.
 	DeadLetters string
-	// LateRecords is the topic for records whose windows are closed, by default APP.late-records. If
-	// the user may not create that default, they go to the dead letters.
+	// LateRecords is the topic for records whose windows are closed, by default APP.late-records.
+	// If the user may not create that default, they go to the dead letters.
 	LateRecords string
 	// Replicas is the replication factor of the topics that the application creates. With 0 the
 	// brokers choose it.

@@ -126,9 +126,11 @@ func TestADeletedRepartitionIsAnError(t *testing.T) {
 	cluster.Write(topic, kgo.KeyStringRecord("a", "a"))
 	deleteTopic(t, cluster, topic)
 	for range 2 {
-		wantError(t, startApp(t, cluster, wordCount(), inMemory).failure(t), topic+" was deleted", `StartEmpty("by-word")`)
+		err := startApp(t, cluster, wordCount(), inMemory).failure(t)
+		wantError(t, err, topic+" was deleted", `StartEmpty("by-word")`)
 	}
-	if _, err := admin.NewClient(cluster.NewClient()).UndeleteTopic(t.Context(), topic, admin.UndeleteOptions{}); err != nil {
+	operator := admin.NewClient(cluster.NewClient())
+	if _, err := operator.UndeleteTopic(t.Context(), topic, admin.UndeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	countAgain(wordCount(), "map[a:[1 2]]")

@@ -21,7 +21,7 @@ type Table[K, V any] struct {
 	steps []string
 	// lookup returns the row of a key from that store. It serves tasks and queries.
 	lookup func(rows state.Reader, key K) row[V]
-	// decodeSum decodes a row that an aggregate continues. It is nil unless newTable has made the table.
+	// decodeSum decodes a row that an aggregate continues. Only newTable sets it.
 	decodeSum func(stored []byte) row[V]
 	// wantsOld is true if a later step needs the old value of a change. Tables that are computed from
 	// the same store share it.

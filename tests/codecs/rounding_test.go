@@ -28,7 +28,7 @@ func TestJSONRoundsNoNumberAndCutsNoArray(t *testing.T) {
 		`{"ID":9007199254740993,"other":9007199254740993}`, `{"Narrow":{"a":[21.3,null,16777216]}}`} {
 		w.ok(errorOf(exact.Decode([]byte(kept))))
 	}
-	for _, rounded := range []string{`{"Wide":9007199254740993}`, `{"wide":0.33333333333333333333}`, `{"Wide":1e-400}`,
+	for _, rounded := range []string{`{"Wide":9007199254740993}`, `{"Wide":0.33333333333333333333}`, `{"Wide":1e-400}`,
 		`{"Quoted":"9007199254740993"}`, `{"Narrow":{"a":[16777217]}}`, `{"Narrow":{"a":[0.123456789]}}`} {
 		w.fails(errorOf(exact.Decode([]byte(rounded))), nil, "would round the number", "AllowRounding")
 		w.ok(errorOf(rounding.Decode([]byte(rounded))))

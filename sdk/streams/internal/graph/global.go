@@ -12,8 +12,8 @@ import (
 	"github.com/troupe-broker/troupe/sdk/streams/internal/state"
 )
 
-// GlobalWrites returns what records of its topic change in the store of a global table. An error is that
-// of the database, or one that asks to wait or to stop. A key that cannot be decoded stops, unless
+// GlobalWrites returns what records of its topic change in the store of a global table. An error
+// comes from the database, or asks to wait or to stop. A key that cannot be decoded stops, unless
 // isLossy lets its record be skipped.
 //
 // With Key, the records of one key can be in several partitions, which are read in any order. The

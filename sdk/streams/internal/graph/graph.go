@@ -26,8 +26,8 @@ type Graph struct {
 	Exposed map[string]*query.Source
 	// Retired has names of stores and repartitions that may be left unused.
 	Retired []string
-	// StartEmpty has names of new stores that may lack earlier rows, and of repartitions that may have
-	// been deleted.
+	// StartEmpty has names of new stores that may lack earlier rows, and of repartitions that may
+	// have been deleted.
 	StartEmpty []string
 	// MisplacedKeys has names of stores whose steps may get a key in several tasks.
 	MisplacedKeys []string
@@ -131,7 +131,7 @@ type Store struct {
 // CanHaveLateRecords reports whether a step leaves out records that arrive too late for its store.
 func (g *Graph) CanHaveLateRecords() bool {
 	return slices.ContainsFunc(g.Stores, func(s *Store) bool {
-		return s.Clocked || s.Expires && s.Step == StepAggregateRows
+		return s.Clocked || (s.Expires && s.Step == StepAggregateRows)
 	})
 }
 

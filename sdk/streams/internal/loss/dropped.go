@@ -24,7 +24,7 @@ func HasFields(t reflect.Type) bool {
 			t = t.Elem()
 		default:
 			isMessage := reflect.PointerTo(t).Implements(reflect.TypeFor[proto.Message]())
-			return t.Kind() == reflect.Interface || t.Kind() == reflect.Struct && !isMessage
+			return t.Kind() == reflect.Interface || (t.Kind() == reflect.Struct && !isMessage)
 		}
 	}
 	return false
@@ -81,7 +81,7 @@ func findDropped(was, now any, exact bool) (path string, found bool) {
 	}
 	before, after := membersOf(was), membersOf(now)
 	if before == nil || after == nil {
-		return "", now == nil || exact && fmt.Sprint(was) != fmt.Sprint(now)
+		return "", now == nil || (exact && fmt.Sprint(was) != fmt.Sprint(now))
 	}
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		inner, kept := after[name]

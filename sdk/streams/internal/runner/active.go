@@ -112,7 +112,8 @@ func (a *activeTask) run(ctx context.Context) error {
 	_, byOperator := errors.AsType[stopped](err)
 	_, isGap := errors.AsType[repartitionGap](err)
 	isOrderly := err == nil || byOperator
-	if needsCommit := isGap || isOrderly && a.changed(); !needsCommit {
+	needsCommit := isGap || (isOrderly && a.changed())
+	if !needsCommit {
 		return err
 	}
 	if _, failure := a.task.Flush(false); failure != nil {

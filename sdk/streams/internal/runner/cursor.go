@@ -67,8 +67,8 @@ func (c *cursor) pass(ctx context.Context, d *link.Delivery) (moved bool, err er
 	switch {
 	case d.Err != nil:
 		return false, d.Err
-	case c.outlivesRecords && errors.Is(d.Jump, sdk.ErrRecordsLost) && d.Next <= c.at.Offset: // the store has them
-		c.unverified = false
+	case c.outlivesRecords && errors.Is(d.Jump, sdk.ErrRecordsLost) && d.Next <= c.at.Offset:
+		c.unverified = false // the store has them
 		return false, c.checkHistory(d)
 	case d.Jump != nil:
 		return false, staleRows(d.Jump.Error())

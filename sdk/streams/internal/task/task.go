@@ -41,7 +41,7 @@ type Source struct {
 type Env struct {
 	App     string
 	Context context.Context
-	// DeadLetters is the topic for records that fail. LateRecords is that for late ones.
+	// DeadLetters is the topic for records that fail, and LateRecords the topic for late ones.
 	DeadLetters, LateRecords string
 	// RecordBytesMax limits outputs and rows.
 	RecordBytesMax int
