@@ -102,7 +102,7 @@ func bindAvro[T any](d *description, own format.Schema, inferred bool) (_ serial
 		s.checksReads = s.checksReads || (inReading && !d.allowsRounding)
 		s.checksWrites = s.checksWrites || (inWriting && !d.allowsRounding)
 	}
-	s.as = avro.Reader{Schema: own, Inferred: inferred, Holders: holdersOf(parts)}
+	s.as = avro.Reader{Schema: own, Inferred: inferred, Exact: !d.allowsRounding, Holders: holdersOf(parts)}
 	return s, s.rows.init(s.own, s.as)
 }
 

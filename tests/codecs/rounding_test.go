@@ -84,3 +84,12 @@ func TestAvroReadsNoRoundedNumber(t *testing.T) {
 	large := must(writeAs(w, decimal, big.NewRat(1234567890123456789, 100)))
 	w.fails(errorOf(amounts.Decode(large)), nil, "would round the number 12345678901234567.89")
 }
+
+func TestAvroPromotesNoIntegerToARoundedFloat(t *testing.T) {
+	w := newWorld(t)
+	w.same(must(reread[single[float64]](w, single[int64]{1 << 60})).V, float64(1<<60))
+	w.fails(errorOf(reread[single[float64]](w, single[int64]{math.MaxInt64})), nil, "the field V", "would round")
+	w.fails(errorOf(reread[single[float32]](w, single[int32]{1<<24 + 1})), nil, "16777217", "AllowRounding")
+	rounding := schema.Avro[single[float64]](w.registry, schema.Name("Row"), schema.AllowRounding())
+	w.same(must(rounding.Decode(must(writeAs(w, `"long"`, int64(1<<53+1))))).V, float64(1<<53))
+}

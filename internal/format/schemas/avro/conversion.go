@@ -42,7 +42,8 @@ type action struct {
 	op operation
 	// writer is the type of the input, and target that of the output.
 	writer, target *node
-	// reason is that of opRefuse, or the remedy for a symbol that the reader lacks.
+	// reason explains opRefuse. For other operations it is the remedy for a symbol that the reader
+	// lacks, or for a number that must not be rounded.
 	reason string
 	// inner has an action for each of the writer's branches or fields, or for the items. It has nil
 	// for a field that the reader lacks.
@@ -144,10 +145,16 @@ func (v *converter) float(a *action) bool {
 		return true
 	}
 	n, ok := v.long()
+	f := float64(n)
 	if a.target.kind == kindFloat {
+		f = float64(float32(n))
 		v.out = binary.LittleEndian.AppendUint32(v.out, math.Float32bits(float32(n)))
 	} else {
-		v.out = binary.LittleEndian.AppendUint64(v.out, math.Float64bits(float64(n)))
+		v.out = binary.LittleEndian.AppendUint64(v.out, math.Float64bits(f))
+	}
+	isRounded := f >= 1<<63 || int64(f) != n
+	if ok && isRounded && a.reason != "" {
+		return v.refuse(fmt.Sprintf("has the number %d, which a %v would round: %s", n, a.target.kind, a.reason))
 	}
 	return ok
 }

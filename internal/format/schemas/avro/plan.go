@@ -19,6 +19,8 @@ type Reader struct {
 	Inferred bool
 	// AnyName is set if an inferred record takes one of every name.
 	AnyName bool
+	// Exact is set if an int or a long is refused where a float or a double would round it.
+	Exact bool
 	// Holders has the fields whose Go types restrict them.
 	Holders map[FieldName]Holder
 }

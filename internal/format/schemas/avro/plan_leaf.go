@@ -68,6 +68,9 @@ func (p *planner) planLeaf(w, r *node, holder Holder) *action {
 		asWritten = true
 	case r.isFloat() && w.kind != r.kind:
 		a.op = opToFloat
+		if p.Exact {
+			a.reason = "use an exact type, or give the codec schema.AllowRounding"
+		}
 	case w.kind == kindString && r.kind == kindFixed, w.kind == kindFixed && r.kind == kindString:
 		a.op = opToUUID
 	case r.kind == kindFixed && w.size != r.size:
