@@ -31,7 +31,8 @@
 //   - A stream that another one copies cannot get a second partition.
 //
 // When partitions are added, a message that is published while the nodes learn the new number can
-// be stored in both its old and its new partition, or in neither.
+// be stored in both its old and its new partition, or in neither. So a stream with records
+// gets more only with partitions.fixed=false.
 //
 // # Failover
 //

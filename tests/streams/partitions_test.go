@@ -21,7 +21,8 @@ func TestKeysHaveOnePartition(t *testing.T) {
 	js := c.jetStream(t, 1)
 	admin := kadm.NewClient(c.NewClient(t))
 	subjects := topic + ".>"
-	must(admin.CreateTopic(t.Context(), 1, 3, map[string]*string{"nats.subjects": &subjects}, topic))
+	settings := map[string]*string{"nats.subjects": &subjects, "partitions.fixed": new("false")}
+	must(admin.CreateTopic(t.Context(), 1, 3, settings, topic))
 	partitioner := kgo.StickyKeyPartitioner(nil).ForTopic(topic)
 	for round, partitions := range []int{1, 5, 7} {
 		must(admin.UpdatePartitions(t.Context(), partitions, topic))

@@ -69,7 +69,8 @@ func movedKeysHarm(r *Request, t *image.Topic) string {
 	if !hasSafeguards(r) {
 		return ""
 	}
-	if config := r.Topic(t); config.CleanupCompact && !config.IsStream() {
+	config := r.Topic(t)
+	if config.CleanupCompact {
 		return fmt.Sprintf("The topic %s is compacted, and its keys would move: their old values would stay, "+
 			"and deleted keys would return", t.Name) + remedy
 	}
@@ -78,6 +79,10 @@ func movedKeysHarm(r *Request, t *image.Topic) string {
 			return fmt.Sprintf("A queue on the topic %s has key order, and its keys would move: new jobs would "+
 				"overtake unfinished ones", t.Name) + remedy
 		}
+	}
+	if config.NATSSubjects != "" {
+		return fmt.Sprintf("The topic %s is a NATS stream, and its keys would move: a message that is published "+
+			"meanwhile could be stored twice or not at all, unless its publisher is stopped", t.Name) + remedy
 	}
 	return ""
 }

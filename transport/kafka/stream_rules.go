@@ -49,6 +49,8 @@ func newStreamRules(t *setting.Topic) (r streamRules) {
 		r.closed = "is sealed"
 	case s.Config.Mirror != nil:
 		r.closed = "mirrors the stream " + s.Config.Mirror.Name
+	case s.Config.RefusesPerSubject:
+		r.closed = "has discard_new_per_subject, which only NATS clients can obey. Publish with NATS, or turn that off"
 	case len(subjects) > 0:
 		if t := s.Config.Transform; t != nil && t.Destination != "" {
 			r.transformFrom = cmp.Or(t.Source, ">")

@@ -85,7 +85,7 @@ func (t *task) checkStreamPromises(topic string, own, next image.Overrides) erro
 	if err := checkTieredStream(own, next); err != nil {
 		return err
 	}
-	if next["nats.stream"] == "" {
+	if !config.IsStream(next) {
 		return nil
 	}
 	return checkContradictions(topic, setting.TopicFrom(own, t.layers()), setting.TopicFrom(next, t.layers()))
@@ -95,7 +95,7 @@ func (t *task) checkStreamPromises(topic string, own, next image.Overrides) erro
 func checkStreamDefaults(img *image.Image, broker string, after setting.Layers) error {
 	before := layersOf(img, broker, after.Static)
 	for topic, own := range img.Configured(message.ResourceTopic) {
-		if own["nats.stream"] == "" {
+		if !config.IsStream(own) {
 			continue
 		}
 		err := checkContradictions(topic, setting.TopicFrom(own, before), setting.TopicFrom(own, after))
@@ -108,6 +108,10 @@ func checkStreamDefaults(img *image.Image, broker string, after setting.Layers) 
 
 // checkContradictions refuses a change that adds a contradiction between a topic and its stream.
 func checkContradictions(topic string, before, after setting.Topic) error {
+	if config.RevivesReplaced(topic, &before, &after) {
+		return fmt.Errorf("without cleanup.policy=compact, the JetStream stream of the topic %s would get replaced "+
+			"messages back. To accept that, unset nats.subjects and nats.stream first, and set them again afterwards", topic)
+	}
 	known := config.Contradictions(topic, &before)
 	for _, why := range config.Contradictions(topic, &after) {
 		if !slices.Contains(known, why) {

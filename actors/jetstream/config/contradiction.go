@@ -6,6 +6,17 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/setting"
 )
 
+// RevivesReplaced reports whether a topic's stream would get back the messages that newer ones have
+// replaced. Only the topic's compaction makes them stay removed when a replica reads its log again.
+func RevivesReplaced(stream string, before, after *setting.Topic) bool {
+	endsCompaction := before.CleanupCompact && !after.CleanupCompact
+	if !endsCompaction || !before.IsStream() || !after.IsStream() {
+		return false
+	}
+	was, is := FromTopic(stream, before, 1), FromTopic(stream, after, 1)
+	return is.Shared && was.Stream.MaxMsgsPer == 1 && is.Stream.MaxMsgsPer != 1
+}
+
 // Contradictions describes each setting by which a topic's log would remove messages that the
 // configuration of its stream promises to keep. A stream without a limit of age or size leaves that
 // to the topic.

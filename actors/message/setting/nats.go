@@ -3,6 +3,7 @@ package setting
 import (
 	"encoding/json"
 	"strings"
+	"time"
 
 	"github.com/troupe-broker/troupe/persistence/subject"
 )
@@ -49,6 +50,10 @@ type Stream struct {
 		Mirror    *StreamOrigin    `json:"mirror"`
 		Sources   []StreamOrigin   `json:"sources"`
 		Transform *StreamTransform `json:"subject_transform"`
+		MaxAge    time.Duration    `json:"max_age"`
+		MaxBytes  int64            `json:"max_bytes"`
+		// RefusesPerSubject is set if a full subject keeps its messages, and refuses new ones.
+		RefusesPerSubject bool `json:"discard_new_per_subject"`
 	} `json:"config"`
 }
 
@@ -76,6 +81,24 @@ func ParseStream(value string) (s Stream) {
 		return Stream{Shared: true}
 	}
 	return s
+}
+
+// KeepStreamLimits raises an inherited retention that would delete messages before the limits of
+// the topic's stream. The controller refuses such values, but it does not see the configuration
+// files of other nodes, or their changes. own are the topic's overrides.
+func (t *Topic) KeepStreamLimits(own map[string]string) {
+	c := ParseStream(t.NATSStream).Config
+	keep := func(name string, retention *int64, limit int64) {
+		switch {
+		case own[name] != "" || *retention < 0:
+		case c.Sealed:
+			*retention = -1
+		default:
+			*retention = max(*retention, limit)
+		}
+	}
+	keep("retention.ms", &t.RetentionMillis, c.MaxAge.Milliseconds())
+	keep("retention.bytes", &t.RetentionBytes, c.MaxBytes)
 }
 
 // KeyPrefix returns what subjects have before the record key, by the values of nats.prefix,
