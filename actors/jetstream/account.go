@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/jetstream/content"
+	"github.com/troupe-broker/troupe/actors/jetstream/publishing"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
@@ -133,15 +134,15 @@ func (a *Streams) queueChanged(c stage.Context, m *queueChanged) {
 	c.Publish(nodeQueued(sum))
 }
 
-// nodeQueues returns the node's limit for its queues, and what the other streams have queued. own
-// is what this one has reported.
-func nodeQueues(c stage.Context, own int) (limit, others int) {
-	limit = math.MaxInt
+// nodeQueues returns the node's queues as one stream sees them. own is what that has reported.
+func nodeQueues(c stage.Context, own int) publishing.NodeQueues {
+	q := publishing.NodeQueues{Max: math.MaxInt}
 	if l := listenerOf(c); l != nil {
-		limit = l.QueueBytes()
+		q = publishing.NodeQueues{Max: l.QueueBytes(), Reserve: l.QueueReserve()}
 	}
 	all, _ := c.Published(message.StreamsAt(c.Self().Node)).(nodeQueued)
-	return limit, max(int(all)-own, 0)
+	q.Others = max(int(all)-own, 0)
+	return q
 }
 
 // QueuedBytes returns the bytes of the published messages that wait for the disk on a node.

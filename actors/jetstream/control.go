@@ -42,13 +42,33 @@ func (s *Stream) control(c stage.Context, m *message.NATSMessage) {
 		s.consumers.pull(c, tokens[6], m)
 	case !strings.HasPrefix(m.Subject, directGetPrefix) || m.Reply == "":
 	case len(s.reader.outputs) >= outputsMax:
-		s.outbox.refused++
-		s.outbox.sendStatus(m.Reply, "429 Too Many Requests")
+		s.refuseGet(m)
 	case s.publisher.IsPending(lastFor(m)):
 		s.publisher.Hold(&apiRequest{directGet: m})
-	default:
+	case s.mayRead(c):
 		s.reader.directGet(c, m)
+	default:
+		s.serve(c, &apiRequest{directGet: m})
 	}
+}
+
+// serveGet serves a direct get that has waited. Many of those are served at once, so the outputs
+// that need no read are sent before one is refused.
+func (s *Stream) serveGet(c stage.Context, m *message.NATSMessage) {
+	if len(s.reader.outputs) >= outputsMax {
+		s.reader.load(c)
+	}
+	if len(s.reader.outputs) >= outputsMax {
+		s.refuseGet(m)
+		return
+	}
+	s.reader.directGet(c, m)
+}
+
+// refuseGet refuses a direct get because too many wait.
+func (s *Stream) refuseGet(m *message.NATSMessage) {
+	s.outbox.refused++
+	s.outbox.sendStatus(m.Reply, "429 Too Many Requests")
 }
 
 // levelStatus refuses a request for messages that requires a higher level.

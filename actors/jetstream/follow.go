@@ -86,6 +86,9 @@ func (s *Stream) continueFollow(c stage.Context) {
 	if leads && !x.follow.leading {
 		x.lead(b)
 		s.deleted.Lead(b.Start())
+		if b.LeaderEpoch > 0 {
+			s.barrier.awaitPredecessor(c)
+		}
 	}
 	switch {
 	case x.awaitsFiles():

@@ -70,7 +70,7 @@ func (s *Stream) publish(c stage.Context, v *publishing.View, m *message.NATSMes
 		subject, _ = s.input.Apply(m.Subject)
 	}
 	if s.publisher.Backlog() > 0 {
-		v.QueueMax, v.OthersQueued = nodeQueues(c, s.carried.queued)
+		v.Queues = nodeQueues(c, s.carried.queued)
 	}
 	s.applyPublishing(c, s.publisher.Publish(v, subject, m))
 }
@@ -98,6 +98,9 @@ func (s *Stream) applyPublishing(c stage.Context, out *publishing.Effects[apiReq
 	}
 	s.outbox.send(out.Send...)
 	s.outbox.refused += out.Refused
+	if len(out.Conflicts) > 0 {
+		s.sendConflicts(c, out.Conflicts)
+	}
 	for _, m := range out.Load {
 		s.loadCounter(m)
 	}
@@ -110,14 +113,37 @@ func (s *Stream) applyPublishing(c stage.Context, out *publishing.Effects[apiReq
 	s.serveAll(c, out.Serve)
 }
 
+// sendConflicts sends refusals that rest on the stream's state. A deposed leader sends none: its
+// successor may have got the same messages, and have stored them.
+func (s *Stream) sendConflicts(c stage.Context, refusals []message.NATSMessage) {
+	send := func(_ stage.Context, isLeader bool) {
+		if isLeader {
+			s.outbox.send(refusals...)
+		}
+	}
+	if s.mayRead(c) {
+		send(c, !s.replica.maybeDeposed(c))
+		return
+	}
+	bytes := 0
+	for i := range refusals {
+		bytes += len(refusals[i].Subject) + len(refusals[i].Data)
+	}
+	s.holdRead(c, bytes, send) // if too many wait, their publishers time out
+}
+
 // flush sends queued messages to the partition.
 func (s *Stream) flush(c stage.Context) {
 	if s.index.content == nil { // a late answer of the partition, after a reset
 		return
 	}
+	if s.barrier.predecessor != nil {
+		return
+	}
 	s.serveHeld(c)
 	for more := true; more && s.publisher.HasQueued() && !s.index.awaitsFiles(); {
 		v := s.view(c)
+		s.applyPublishing(c, s.publisher.Refill(&v))
 		out, taken := s.publisher.Cut(&v)
 		s.applyPublishing(c, out)
 		more = taken

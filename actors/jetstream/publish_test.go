@@ -33,6 +33,8 @@ const queuedMax = 32 << 20
 
 func (queueLimit) QueueBytes() int { return queuedMax }
 
+func (queueLimit) QueueReserve() int { return queuedMax }
+
 func (c seeing) Send(_ message.Address, m any) { c.other.Handle(m) }
 
 // Streams whose partitions take nothing hold only so many messages together, and refuse the others.
@@ -58,4 +60,25 @@ func TestFullQueuesRefuse(t *testing.T) {
 	flood(first(), fitting)
 	flood(New(Options{ID: message.PartitionID{Index: 1}})(), own)
 	flood(first(), fitting-own) // after a failure of the actor
+}
+
+// A stream whose partition takes nothing withholds its room, and keeps the messages without a reply
+// that still arrive, up to the reserve.
+func TestMessagesWithoutReplyGetTheReserve(t *testing.T) {
+	const size, limit = 1 << 20, queuedMax >> 20
+	m := message.NATSMessage{Subject: "s", Data: make([]byte, size)}
+	streams := stagetest.New(message.StreamsAt(1), NewStreams(), nil, 1)
+	s := New(Options{})().(*Stream)
+	s.replica.definition.Stream.MaxMsgSize = -1
+	stagetest.New(message.StreamAt(1, s.replica.id), stage.ActorFunc(func(own stage.Context) {
+		c := seeing{own, streams}
+		for n := 1; n <= 2*limit+3; n++ {
+			s.publish(c, &publishing.View{Definition: &s.replica.definition, Now: c.Now()}, &m)
+			s.reportQueued(c)
+			hasRoom := s.publisher.HasRoom(s.publisher.QueueEnd(), nodeQueues(c, s.carried.queued))
+			if hasRoom != (n < limit/2) || s.outbox.refused != max(n-2*limit, 0) {
+				t.Fatalf("after %d messages, the room is %v and %d are refused", n, hasRoom, s.outbox.refused)
+			}
+		}
+	}), nil, 1).Receive()
 }

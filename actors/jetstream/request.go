@@ -81,14 +81,34 @@ func (s *Stream) serveAll(c stage.Context, all []*apiRequest) {
 	}
 }
 
-// serve handles a request whose turn it is.
+// serve handles a request whose turn it is, once this node is known to lead.
 func (s *Stream) serve(c stage.Context, q *apiRequest) {
-	if s.replica.maybeDeposed(c) {
+	if s.mayRead(c) {
+		s.serveConfirmed(c, q, !s.replica.maybeDeposed(c))
+		return
+	}
+	bytes := len(q.data)
+	if m := q.directGet; m != nil {
+		bytes = len(m.Subject) + len(m.Reply) + len(m.Header) + len(m.Data)
+	}
+	isHeld := s.holdRead(c, bytes, func(c stage.Context, isLeader bool) { s.serveConfirmed(c, q, isLeader) })
+	switch {
+	case isHeld:
+	case q.directGet != nil:
+		s.refuseGet(q.directGet)
+	default:
+		s.serveConfirmed(c, q, false)
+	}
+}
+
+// serveConfirmed handles a request if this node leads. Otherwise its sender asks again.
+func (s *Stream) serveConfirmed(c stage.Context, q *apiRequest, isLeader bool) {
+	if !isLeader || !s.active { // an earlier request may have caused a reset
 		c.Answer(q.caller, &message.StreamResponse{Code: message.NotLeaderOrFollower})
 		return
 	}
 	if q.directGet != nil {
-		s.reader.directGet(c, q.directGet)
+		s.serveGet(c, q.directGet)
 		return
 	}
 	r, ok := streamRequests[q.tokens[0]+"."+q.tokens[1]]

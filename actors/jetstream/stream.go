@@ -68,6 +68,7 @@ type Stream struct {
 	// No part refers to the actor. It uses the parts that connectParts gives it, and returns what
 	// the actor must do beyond that.
 	replica   replica
+	barrier   readBarrier
 	outbox    outbox
 	asked     openRequests
 	saver     saver
@@ -79,6 +80,7 @@ type Stream struct {
 	upstreams upstreams
 
 	publisher   publishing.Publisher[apiRequest]
+	room        roomRequest
 	schemaSyncs validation.Syncs
 	// input maps the subjects of published messages, and republishing those of new ones.
 	input, republishing config.Transform
@@ -137,6 +139,7 @@ func (s *Stream) Receive(c stage.Context) {
 		s.handle(c)
 	}
 	s.reportQueued(c)
+	s.confirmRoom(c)
 	s.outbox.traffic.flush(s.options.Traffic, s.replica.leadership)
 	s.outbox.flush(c)
 	s.publishUsage(c)
@@ -156,6 +159,8 @@ func (s *Stream) handle(c stage.Context) {
 		s.received(c, m)
 	case *message.AwaitReceived:
 		c.Answer(c.Caller(), m)
+	case *message.AwaitRoom:
+		s.awaitRoom(c)
 	case *message.SubscribedNATS:
 		s.consumers.subscribed(m.Subject)
 		s.advance(c)
@@ -180,6 +185,8 @@ func (s *Stream) handle(c stage.Context) {
 		if s.index.handle(c, s.active) {
 			s.continueFollow(c)
 		}
+	case *predecessorEnded:
+		s.predecessorEnded(c, m)
 	case *loadAgain:
 		s.reader.paused = false
 		s.advance(c)
@@ -197,6 +204,7 @@ func (s *Stream) handle(c stage.Context) {
 	case *stage.TimedOut, *stage.Down:
 		s.requestFailed(c)
 	case *message.Results, *message.TopicsDeleted, *message.FollowersDescribed, *message.EpochStartFound,
+		*message.ReadBarrierReached,
 		*message.SchemasSynced, validation.Verdict, *message.RemoteRead, *remoteChunk, *message.StreamIndexRead:
 		// These were asked for before a reset.
 	case *message.StreamStateLoaded, *message.StreamStateSaved, *saveLater, *message.TopicsCreated, *message.CoordinatorInactive,
@@ -246,13 +254,16 @@ func (s *Stream) reset(c stage.Context) {
 		c.Publish(nil)
 	}
 	s.alarm.timer.Stop()
+	s.barrier.release(c, len(s.barrier.held), false)
 	for _, q := range s.publisher.TakeRequests() { // their senders ask again
 		c.Answer(q.caller, &message.StreamResponse{Code: message.NotLeaderOrFollower})
 	}
 	s.index.closeFiles()
+	room := s.room // it is answered now that the queue is empty
 	*s = Stream{options: s.options, carried: s.carried, replica: replica{id: s.replica.id, leadership: s.replica.leadership},
 		outbox: outbox{messages: s.outbox.messages, refused: s.outbox.refused}, deleted: s.deleted.Reset(),
 		index: streamIndex{saver: indexSaver{request: s.index.saver.request}, copier: s.index.copier}, copiers: s.copiers.Reset()}
+	s.room = room
 	s.connectParts()
 }
 

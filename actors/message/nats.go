@@ -69,6 +69,10 @@ type ReceivedNATS struct{ Messages []NATSMessage }
 // handled the messages before.
 type AwaitReceived struct{}
 
+// AwaitRoom is its own answer. The listener for NATS clients learns from it that a stream has room
+// for more messages than it has got so far.
+type AwaitRoom struct{}
+
 // NATSDelivery is where messages of a stream are to go.
 type NATSDelivery struct {
 	Stream, Subject string
@@ -93,6 +97,9 @@ type NATSInterest interface {
 	Room(subject string) int
 	// QueueBytes returns how many bytes of published messages may wait for the disk on this node.
 	QueueBytes() int
+	// QueueReserve returns by how many bytes messages without a reply may exceed that. They arrive
+	// until their publishers are paused.
+	QueueReserve() int
 	// Backlogged reports whether so many messages wait in the listener that no more should be read
 	// for now.
 	Backlogged() bool

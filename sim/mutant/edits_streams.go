@@ -102,5 +102,7 @@ if out.Abandoned != "" {`},
 		`max(x.next(), b.HighWatermark) < x.follow.start, planted.Is("stream-awaits-transaction") && x.lacksEarlierRecords():`},
 	{"actors/jetstream/publish.go", `if s.awaitsTransaction(c) {`, `if s.awaitsTransaction(c) && !planted.Is("requests-await-transaction") {`},
 	{"actors/jetstream/publishing/cut.go", `|| v.Incomplete {`, `|| v.Incomplete && !planted.Is("publish-ignores-held-records") {`},
+	{"actors/jetstream/read_barrier.go", `if len(r.leadership.Replicas) < 2 {`,
+		`if len(r.leadership.Replicas) < 2 || planted.Is("stream-read-unconfirmed") {`},
 	{"actors/jetstream/consumer/parts.go", `if u.delayed {`, `if u.delayed && !planted.Is("nak-delay-forgotten") {`},
 }

@@ -133,6 +133,9 @@ func (n *NATS) Room(string) int {
 // QueueBytes is part of message.NATSInterest.
 func (n *NATS) QueueBytes() int { return 256 << 20 }
 
+// QueueReserve is part of message.NATSInterest.
+func (n *NATS) QueueReserve() int { return 256 << 20 }
+
 // Backlogged is part of message.NATSInterest.
 func (n *NATS) Backlogged() bool { return n.chance.IntN(4) == 0 }
 

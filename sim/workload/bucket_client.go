@@ -72,10 +72,8 @@ func (b *bucketClient) put(e bucketEntry) {
 	})
 }
 
-// get asks for a key until there is an answer, and checks it. A leader that was replaced because
-// its connections broke may still have a value that the limit has removed since.
+// get asks for a key until there is an answer, and checks it.
 func (b *bucketClient) get(key int, then func()) {
-	replaced := b.world.ReplacedLeader(b.stream())
 	b.request("$JS.API.DIRECT.GET."+b.stream()+"."+b.subject(key), "", nil, 200*time.Millisecond, func(m *message.NATSMessage) {
 		if m == nil || len(m.Data) == 0 && !strings.HasPrefix(string(m.Header), "NATS/1.0 404") {
 			b.world.After(b.pace(), func() { b.get(key, then) })
@@ -85,7 +83,7 @@ func (b *bucketClient) get(key int, then func()) {
 		if i := slices.IndexFunc(b.entries, func(e bucketEntry) bool { return e.key == key }); i >= 0 {
 			want = b.entries[i].value
 		}
-		if string(m.Data) != want && (want != "" || !replaced && !b.world.ReplacedLeader(b.stream())) {
+		if string(m.Data) != want {
 			b.history.Fail(check.BucketReadsOwnWrites, "After %d puts, %s has the value %q instead of %q.", b.puts, b.subject(key), m.Data, want)
 			return
 		}

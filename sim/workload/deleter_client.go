@@ -87,9 +87,8 @@ const sequenceNotFound = 10043
 
 // delete asks for the deletion of a message until it is gone.
 func (d *deleterClient) delete(sequence uint64) {
-	replaced := d.world.ReplacedLeader(d.stream())
 	d.ask("$JS.API.STREAM.MSG.DELETE."+d.stream(), "", map[string]any{"seq": sequence}, func(a answer, ok bool) {
-		if !ok && (a.Error == nil || a.Error.ErrCode != sequenceNotFound || replaced) {
+		if !ok && (a.Error == nil || a.Error.ErrCode != sequenceNotFound) {
 			d.world.After(d.pace(), func() { d.delete(sequence) })
 			return
 		}
@@ -98,11 +97,10 @@ func (d *deleterClient) delete(sequence uint64) {
 	})
 }
 
-// compare checks which sequences the stream has. A replaced leader may have other ones.
+// compare checks which sequences the stream has.
 func (d *deleterClient) compare(then func()) {
-	replaced := d.world.ReplacedLeader(d.stream())
 	d.ask("$JS.API.STREAM.INFO."+d.stream(), "", map[string]any{"deleted_details": true}, func(a answer, ok bool) {
-		if !ok || replaced || d.world.ReplacedLeader(d.stream()) {
+		if !ok {
 			d.world.After(d.pace(), func() { d.compare(then) })
 			return
 		}

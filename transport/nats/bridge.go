@@ -61,6 +61,10 @@ type bridge struct {
 	announced map[message.Address]subscription
 	// interest are the actors that are notified when a client subscribes to exactly a subject.
 	interest map[string]message.Address
+	// inflows belong to the streams that get messages without a reply. askedStreams of them have an
+	// open request.
+	inflows      map[message.Address]*inflow
+	askedStreams int
 }
 
 // subscription is a subject with its queue group.
@@ -89,6 +93,8 @@ func newBridge(st stage.Stage, log *slog.Logger, mayReceive func(string) bool) *
 	b := &bridge{stage: st, log: log, mayReceive: mayReceive, closed: make(chan struct{}), counts: map[subscription]int{},
 		routes: newRoutes(), interest: map[string]message.Address{}}
 	b.announced = map[message.Address]subscription{}
+	b.inflows = map[message.Address]*inflow{}
+	b.subscribers.paused = newPausedFilters()
 	b.subscribers.exact = map[subscription]struct{}{}
 	b.outlets.clients = map[*localClient]struct{}{}
 	b.rules = func() *rights.Rules { return nil }
@@ -256,6 +262,9 @@ func (b *bridge) subscribe(owner message.Address, m *message.SubscribeNATS) {
 		b.removeSubscription(subscription{filter, before.Queue})
 	}
 	b.announceLeader(owner, m.Subjects)
+	if f := b.inflows[owner]; f != nil && f.asked == 0 { // otherwise the answer removes it
+		delete(b.inflows, owner)
+	}
 }
 
 // addSubscription counts one more use of a subscription. The caller holds the mutex.

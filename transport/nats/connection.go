@@ -264,7 +264,11 @@ func (c *connection) passOn() {
 		if i == len(c.order)-1 && !slices.ContainsFunc(batch.Messages, mayTakeLong) {
 			send = c.bridge.stage.Deliver
 		}
+		mustAsk := c.bridge.countInflow(owner, batch)
 		send(owner, batch)
+		if mustAsk {
+			c.bridge.askForRoom(owner)
+		}
 		delete(c.batches, owner)
 	}
 	c.order = c.order[:0]

@@ -61,6 +61,8 @@ type gate struct {
 	wasThrottled bool
 	// large is nil if the gate has no room for a payload. It belongs to Read.
 	large *largePayload
+	// unanswered describes input. It belongs to Read.
+	unanswered unansweredInput
 
 	// output has passed the session and waits for the socket. greeting gets the first line instead of
 	// Conn, because that comes before the TLS handshake. They belong to Write.
@@ -158,6 +160,7 @@ func (g *gate) admit() bool {
 	}
 	g.mu.Lock()
 	g.who = who
+	g.session.NotifyUnanswered(g.noteUnanswered)
 	if r := g.door.metadata.rules(); r != nil {
 		g.session.Restrict(r, who.Client, randomText())
 	}
@@ -175,6 +178,7 @@ func (g *gate) filterInput(read []byte) error {
 	}
 	g.lockSession()
 	g.runAt = -1
+	g.unanswered = unansweredInput{}
 	if g.local != nil && g.local.plain {
 		g.runAt = g.session.Unfinished()
 	}
@@ -188,6 +192,9 @@ func (g *gate) filterInput(read []byte) error {
 		g.continuePayload(len(read), missing, number)
 	}
 	g.throttleInput(principal, published) // a new message has begun, so the gate has no room
+	if !g.awaitStreams() {
+		return net.ErrClosed
+	}
 	switch readers := &g.door.bridge.readers; {
 	case g.large != nil:
 	case size > payloadFree:

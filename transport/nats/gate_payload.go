@@ -38,7 +38,7 @@ type largePayload struct {
 func (g *gate) admitPayload(size, missing int, number uint64) error {
 	b := g.door.bridge
 	copies := max(b.outlets.countSubscribers(subjectOfLast(g.input, size, missing)), 1)
-	release, err := b.payloads.admit(g.open, size, copies)
+	release, err := g.awaitPayloadRoom(size, copies)
 	if err != nil {
 		return err
 	}

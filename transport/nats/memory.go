@@ -25,6 +25,7 @@ func (b *bridge) limitMemory(o *Options) {
 		// Clients cannot guess it, and it reveals nothing to leaf nodes, which see all subscriptions.
 		token := sha256.Sum256([]byte("slow readers " + o.Cluster.Name + " " + o.Cluster.Secret))
 		b.subscribers.slowPrefix = fmt.Sprintf("$TROUPE.slow.%x.", token[:12])
+		b.subscribers.pausedPrefix = fmt.Sprintf("$TROUPE.paused.%x.", token[:12])
 	}
 }
 
@@ -62,6 +63,13 @@ func (l *Listener) Backlogged() bool {
 
 // QueueBytes implements message.NATSInterest.
 func (l *Listener) QueueBytes() int { return memory.Shrink(l.bridge.queueBytes, memory.IsExceeded()) }
+
+// queueReserveMin has room for what other nodes forward until their publishers are paused.
+const queueReserveMin = 32 << 20
+
+// QueueReserve implements message.NATSInterest. It does not shrink, because these messages are in
+// memory already.
+func (l *Listener) QueueReserve() int { return max(2*l.bridge.queueBytes, queueReserveMin) }
 
 // MemoryUses returns how full the shares for incoming and unread messages are.
 func (l *Listener) MemoryUses() []shares.Use {

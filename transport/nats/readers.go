@@ -44,7 +44,7 @@ type readers struct {
 	// At the last check, unread bytes waited for clients, and inner ones for connections within
 	// this process. forwarding are the inner ones and those for routes.
 	unread, inner, forwarding atomic.Int64
-	// delayed counts the publishers in awaitRoom.
+	// delayed counts the publishers in awaitRoom and awaitStreams.
 	delayed atomic.Int64
 
 	// mu is held during a check, and guards the other fields.

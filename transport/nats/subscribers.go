@@ -15,6 +15,10 @@ import (
 type subscribers struct {
 	// slowPrefix begins the subjects by which bridges announce the filters of their slow readers.
 	slowPrefix string
+	// pausedPrefix does the same for the subjects of streams whose publishers have to pause.
+	pausedPrefix string
+	// paused has those subjects, also the ones of this node.
+	paused *pausedFilters
 
 	mu    sync.RWMutex
 	exact map[subscription]struct{}
@@ -47,6 +51,8 @@ func (s *subscribers) note(one subscription, added bool) {
 		setRoute(&s.queues, one.subject, one.queue, added)
 	} else if filter, ok := strings.CutPrefix(one.subject, s.slowPrefix); ok && s.slowPrefix != "" {
 		setRoute(&s.slow, filter, struct{}{}, added)
+	} else if filter, ok := strings.CutPrefix(one.subject, s.pausedPrefix); ok && s.pausedPrefix != "" {
+		s.paused.set(filter, added)
 	}
 }
 

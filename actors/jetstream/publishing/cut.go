@@ -162,8 +162,10 @@ func (p *Publisher[R]) addEntry(v *View, d *draft[R], e *entry[R], refusal *serv
 	case e.upstream != nil:
 		p.addCopies(v, d, e.upstream, e.verdict)
 	case p.isDropped(v, m), p.isDuplicate(v, m), m.marker && d.state.LastOf(m.Subject) > 0:
+	case refusal != nil && e.verdict.refusal == nil:
+		p.refuseConflict(v.Name, m, refusal)
 	default:
-		refusal = cmp.Or(e.verdict.refusal, refusal, p.checkIDRoom(v, m.ID))
+		refusal = cmp.Or(e.verdict.refusal, p.checkIDRoom(v, m.ID))
 		if refusal == nil && m.Counter != nil {
 			refusal = m.count(&d.state)
 		}

@@ -73,10 +73,25 @@ var errNoKey = errors.New("no record key stands for the subject: it is not UTF-8
 
 // Publish checks a client's message and queues it. subject is the one under which it is stored.
 func (p *Publisher[R]) Publish(v *View, subject string, in *message.NATSMessage) *Effects[R] {
-	m := Message{Message: admission.Message{Subject: subject, Time: v.Now.UnixMilli(), Data: in.Data}}
-	if !v.Definition.Stream.NoAck {
-		m.reply = in.Reply
+	if p.isFlooded(v.Queues) {
+		p.publishFlooded(v, subject, in)
+	} else {
+		p.publish(v, subject, in)
 	}
+	return p.takeEffects()
+}
+
+// replyOf returns where the response to a message goes; empty: it gets none.
+func (v *View) replyOf(in *message.NATSMessage) string {
+	if v.Definition.Stream.NoAck {
+		return ""
+	}
+	return in.Reply
+}
+
+func (p *Publisher[R]) publish(v *View, subject string, in *message.NATSMessage) {
+	m := Message{Message: admission.Message{Subject: subject, Time: v.Now.UnixMilli(), Data: in.Data}}
+	m.reply = v.replyOf(in)
 	header, owner := message.CutBatchOwner(in.Header)
 	if len(header) > 0 {
 		m.Headers = content.ParseHeader(header)
@@ -91,15 +106,10 @@ func (p *Publisher[R]) Publish(v *View, subject string, in *message.NATSMessage)
 	default:
 		p.publishChecked(v, &m)
 	}
-	return p.takeEffects()
 }
 
 // admit gives a message its key, or returns why it is refused whatever its headers are.
 func (p *Publisher[R]) admit(v *View, m *Message, headerBytes int) *server.ApiError {
-	if p.isFlooded(v) {
-		p.warnFlood(v.Now)
-		return server.NewJSStreamTooManyRequestsError()
-	}
 	key, ok := v.Definition.Prefix.Key(m.Subject)
 	if !ok {
 		return server.NewJSStreamStoreFailedError(errNoKey)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -119,8 +120,7 @@ func (s *scene) setView(l playtest.Line) {
 	v := &s.view
 	v.SegmentBytes = 1 << 30
 	v.MaxMessageBytes = int(cmp.Or(l.Number("batch"), 1<<20))
-	v.QueueMax = int(cmp.Or(l.Number("limit"), 1<<30))
-	v.OthersQueued = int(l.Number("others"))
+	v.Queues = NodeQueues{Max: int(cmp.Or(l.Number("limit"), 1<<30)), Others: int(l.Number("others"))}
 	v.Active = !l.Has("inactive")
 	v.Deposed = l.Has("deposed")
 	v.Incomplete = l.Has("incomplete")
@@ -179,6 +179,7 @@ func (s *scene) readCopies(t *testing.T, sequences []uint64) {
 func (s *scene) cut(quiet bool) {
 	before := s.appends
 	for more := true; more; {
+		s.apply(s.Refill(&s.view))
 		out, taken := s.Cut(&s.view)
 		s.apply(out)
 		more = taken
@@ -222,7 +223,7 @@ func (s *scene) apply(out *Effects[string]) {
 	for _, b := range out.Abandoned {
 		s.report("abandoned %s (%s)", b.ID, b.Reason)
 	}
-	for _, m := range out.Send {
+	for _, m := range slices.Concat(out.Send, out.Conflicts) {
 		s.report("%s: %s", m.Subject, describe(m.Data))
 	}
 	if out.Refused > 0 {

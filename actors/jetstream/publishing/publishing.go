@@ -33,6 +33,9 @@ type Publisher[R any] struct {
 	queue []entry[R]
 	// queued is the sum of the costs in the queue.
 	queued int
+	// enqueued is the sum of the costs of all entries that the queue has ever had.
+	enqueued int64
+	overflow overflow
 	// searched is how many of the first entries are known to be no requests.
 	searched int
 	// warnedAt is when a full queue was last reported.
@@ -81,9 +84,8 @@ type View struct {
 	Incomplete bool
 	// FullOfIDs is set while the duplicate window has no memory for new IDs.
 	FullOfIDs bool
-	// QueueMax is the node's limit for its queues, and OthersQueued what its other streams have
-	// queued. Both are read only while Backlog is above 0.
-	QueueMax, OthersQueued int
+	// Queues is read only while Backlog is above 0.
+	Queues NodeQueues
 }
 
 // Rules returns the checks of the stream's present configuration.
@@ -107,6 +109,9 @@ type Effects[R any] struct {
 	// Refused is how many messages were refused, with or without a response. RefusedIDs of them
 	// found the duplicate window full.
 	Refused, RefusedIDs int
+	// Conflicts are the refusals that rest on the state of the stream. They are sent if this node
+	// is known to lead.
+	Conflicts []message.NATSMessage
 	// Load are messages to read and pass to CounterLoaded.
 	Load []CounterMessage
 	// Append is a batch for the partition. Requested must be the next call.
@@ -165,6 +170,17 @@ func (p *Publisher[R]) refuse(stream, reply string, err *server.ApiError) {
 	p.effects().Refused++
 	if reply != "" {
 		p.answer(reply, &server.JSPubAckResponse{Error: err, PubAck: &server.PubAck{Stream: stream}})
+	}
+}
+
+// refuseConflict refuses a message that does not fit the state of the stream. The responses of a
+// fast batch keep their order instead.
+func (p *Publisher[R]) refuseConflict(stream string, m *Message, err *server.ApiError) {
+	sent := len(p.effects().Send)
+	p.refuseMessage(stream, m, err)
+	if out := p.effects(); !m.fast.InBatch() {
+		out.Conflicts = append(out.Conflicts, out.Send[sent:]...)
+		out.Send = out.Send[:sent]
 	}
 }
 

@@ -40,6 +40,7 @@ func (p *Publisher[R]) enqueue(e *entry[R]) {
 		e.cost += e.atomic.Bytes
 	}
 	p.queued += e.cost
+	p.enqueued += int64(e.cost)
 	p.queue = append(p.queue, *e)
 }
 
@@ -57,16 +58,38 @@ func (p *Publisher[R]) dequeue(n int) {
 	}
 }
 
-// HasQueued reports whether something waits for Cut.
-func (p *Publisher[R]) HasQueued() bool { return len(p.queue) > 0 }
+// HasQueued reports whether something waits for Refill or Cut.
+func (p *Publisher[R]) HasQueued() bool { return len(p.queue) > 0 || p.overflow.bytes > 0 }
 
-// Backlog is the size of the queue, rounded down to steps of QueuedMin. The other streams of the
-// node count that against the limit.
-func (p *Publisher[R]) Backlog() int { return p.queued / QueuedMin * QueuedMin }
+// Backlog is the size of the queue and its overflow, rounded down to steps of QueuedMin. The other
+// streams of the node count that against the limit.
+func (p *Publisher[R]) Backlog() int { return (p.queued + p.overflow.bytes) / QueuedMin * QueuedMin }
 
-// isFlooded reports whether the stream is to queue no more messages.
-func (p *Publisher[R]) isFlooded(v *View) bool {
-	return p.queued >= QueuedMin && v.OthersQueued+p.queued >= v.QueueMax
+// NodeQueues are the queues of a node's streams, as one of them sees them.
+type NodeQueues struct {
+	// Max is the limit for all together. Their overflows may exceed it by Reserve.
+	Max, Reserve int
+	// Others is what the other streams have queued.
+	Others int
+}
+
+// isFlooded reports whether the stream is to queue no more messages. None overtakes the overflow.
+func (p *Publisher[R]) isFlooded(q NodeQueues) bool {
+	return p.overflow.bytes > 0 || p.queued >= QueuedMin && q.Others+p.queued >= q.Max
+}
+
+// QueueEnd returns the position after the last entry of the queue.
+func (p *Publisher[R]) QueueEnd() int64 { return p.enqueued }
+
+// HasRoom reports whether the publishers without a reply may continue, after their messages up to a
+// position. With half of the node's limit in use, they wait until those have left the queue. So
+// they leave room for other publishers, and those cannot starve them.
+func (p *Publisher[R]) HasRoom(position int64, q NodeQueues) bool {
+	if p.overflow.bytes > 0 {
+		return false
+	}
+	isCrowded := p.queued >= QueuedMin && q.Others+p.queued >= q.Max/2
+	return !isCrowded || p.enqueued-int64(p.queued) >= position
 }
 
 // warnFlood has a full queue logged, because its publisher may not ask for a reply.
@@ -81,7 +104,7 @@ func (p *Publisher[R]) warnFlood(now time.Time) {
 const searchedQueueMax = 1024
 
 // IsPending reports whether a message with this subject is on its way to the log. A get waits for
-// it: if this leader was replaced without knowing it, the other one may have acknowledged it.
+// it, so that a client reads its own put without awaiting the acknowledgement.
 func (p *Publisher[R]) IsPending(subject string) bool {
 	if subject == "" {
 		return false

@@ -135,6 +135,9 @@ func (s *Session) publish(dst []byte, fields [][]byte) []byte {
 		return s.breakWith(dst, fmt.Sprint("PUB x ", e.size))
 	}
 	s.in.expect(e.size, true)
+	if e.reply == 0 && s.onUnanswered != nil {
+		s.onUnanswered(fields[1], e.size)
+	}
 	if to := fields[1]; to[0] != '$' || !isRequest(string(to)) || bytes.HasPrefix(to, []byte(restorePrefix)) {
 		s.published += len(to) + e.size
 		s.traffic[usage.In].add(e)

@@ -34,6 +34,10 @@ func (unobserved) Creating(string, string, []byte)   {}
 // Observe sets the observer. It is called before the session is used.
 func (s *Session) Observe(o Observer) { s.observer = o }
 
+// NotifyUnanswered has a function called for each message without a reply that the client begins.
+// The subject is valid until it returns.
+func (s *Session) NotifyUnanswered(f func(subject []byte, size int)) { s.onUnanswered = f }
+
 // arePlain reports whether the options of a CONNECT have headers and no +OK, as the server reads
 // them.
 func arePlain(text []byte) bool {

@@ -21,6 +21,8 @@ type Session struct {
 	// info is added to the server's information.
 	info     string
 	observer Observer
+	// onUnanswered is set by NotifyUnanswered.
+	onUnanswered func(subject []byte, size int)
 
 	in, out frames
 	// connected is set after CONNECT. broken is set after a line for which the server disconnects.
