@@ -316,6 +316,7 @@ func (b *Broker) topicConfig(t *image.Topic) setting.Topic {
 	config := b.defaultTopicConfig
 	if own := b.image.Config(message.ResourceTopic, t.Name); len(own) > 0 {
 		config = setting.TopicFrom(own, b.layers)
+		config.KeepStreamLimits(own)
 	}
 	if t.IsDeleted() {
 		config.CleanerBackoff = -1

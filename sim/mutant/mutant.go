@@ -219,6 +219,7 @@ var All = []Mutant{
 	{"publish-id-forgotten", 1, "The ids of published messages are not read back from the log."},
 	{"append-outcome-assumed", 1, "A batch without an answer from the partition counts as refused."},
 	{"queue-keeps-acked", 1, "A work queue keeps messages that are acknowledged."},
+	{"stream-read-unconfirmed", 3, "A stream's leader answers gets without knowing that it still leads."},
 	{"stream-redelivery-early", 1, "Messages are delivered again before the time for their acknowledgement is over."},
 	{"stream-ack-unsaved", 1, "A consumer's acknowledgement is confirmed before it is stored."},
 	{"queue-delivery-unsaved", 1, "A work queue delivers messages before the delivery is stored."},

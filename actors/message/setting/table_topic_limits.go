@@ -16,5 +16,5 @@ var brokerTopicLimits = []Setting{
 var topicGrowth = []Setting{
 	{Name: PartitionsFixed, Type: Boolean, Default: "false", TroupeOnly: true,
 		Doc: "Whether requests to add partitions are refused, so that each key keeps its partition. " +
-			"An explicit false also allows them for a NATS stream with consumers. See docs/develop/topics.md."},
+			"An explicit false also allows them for a compacted topic or a NATS stream. See docs/develop/topics.md."},
 }

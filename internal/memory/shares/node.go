@@ -73,7 +73,8 @@ var (
 	NATSIncoming = ofNode(Share{Name: "nats_incoming", Divisor: 8, InTransit: true,
 		Holds: "messages above 64 KiB that NATS clients are sending", WhenFull: "messages wait in their sockets"})
 	NATSUnsynced = ofNode(Share{Name: "nats_unsynced", Divisor: 8, Max: 256 * mib, InTransit: true,
-		Holds: "published messages that wait for the disk", WhenFull: "error 10167 (429)"})
+		Holds:    "published messages that wait for the disk",
+		WhenFull: "error 10167 (429); publishers without a reply subject pause"})
 	NATSUnread = ofNode(Share{Name: "nats_unread", Divisor: 4, Min: 32 * mib, InTransit: true,
 		Holds:    "messages that NATS clients and leaf nodes have not read",
 		WhenFull: "streams pause, and the slowest readers are disconnected"})
