@@ -136,3 +136,27 @@ func TestOnlyAFullDiskWithoutAKnownLossDeletesWhileTheStoreFails(t *testing.T) {
 		w.wantStartsAfterSweep(want, want)
 	}
 }
+
+func TestAReplicaUploadsManyLostObjectsAgain(t *testing.T) {
+	for _, uploadsFirst := range []bool{false, true} {
+		w := newUploaded(t, 1)
+		objects := w.Objects(remote.Prefix)
+		lost, _ := remote.ParseName(objects[len(objects)-3].Name)
+		for _, o := range objects[len(objects)-3:] {
+			w.takeAway(o.Name)
+		}
+		if uploadsFirst {
+			w.appendAcked(20)
+			w.world.RunFor(time.Minute)
+		}
+		w.wantStartsAfterSweep(1, lost.Base)
+		reader, repair := message.RemoteReaderAt(1), &message.RepairFetch{From: lost.Base, Next: lost.Base + 1}
+		repair.LeaderEpoch = w.leadership.LeaderEpoch
+		w.leader().stage.Spawn(reader, func() stage.Actor {
+			return stage.ActorFunc(func(c stage.Context) { c.Send(message.PartitionAt(1, here), repair) })
+		})
+		w.world.RunFor(time.Second)
+		w.wantStartsAfterSweep(w.leadership.Tier.End, w.leadership.Tier.End)
+		w.wantAllUploaded()
+	}
+}

@@ -22,6 +22,8 @@
 //     matches. Retention counts their age from the next upload, or from the expiry of the object
 //     before them.
 //   - Until the next upload, the partition's expired objects are not deleted and its backups fail.
+//   - If that object is lost too, a listing finds the newest that remains. The lost objects then
+//     count as one, and a replica keeps whatever part of them it has.
 //
 // If uploaded records are damaged on a disk and no other replica has them, that replica deletes its
 // uploaded segments at the next retention check. Readers then get them from the store.

@@ -36,6 +36,7 @@ func NewReader(store logview.Store, static setting.Values, cacheBytes int64) *Re
 // Receive implements stage.Actor.
 func (r *Reader) Receive(c stage.Context) {
 	if img := publishedImage(c); img != nil {
+		r.machine.Image = img
 		r.machine.IsOutdated = img.Outdated(c.Now())
 	}
 	switch m := c.Message().(type) {

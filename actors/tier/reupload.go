@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -53,15 +54,18 @@ func (u *Uploader) reuploadDone(c stage.Context, m *message.Upload, result *mess
 	}
 }
 
-// reupload writes the object with the offset m.From if it is lost and the log has all its records.
-// It returns the size of the uploaded batches.
-func reupload(store logview.Store, b *remote.Builder, m message.Upload, now time.Time) (int64, error) {
-	bounds := m.View.Bounds()
-	lost, err := remote.FindLost(store, bounds.Tier, m.From, now)
-	if lost == nil || lost.Name.Base < bounds.LogStart || lost.Next > m.Limit {
+// uploadAgain writes the object with the offset m.From if it is lost and the log has all its
+// records. It returns the size of the uploaded batches.
+func (d *uploaderJobDone) uploadAgain(store logview.Store, m message.Upload, now time.Time) (int64, error) {
+	b, bounds := d.builder, m.View.Bounds()
+	lost, err := remote.FindLost(store, bounds.Tier, d.historyEpoch, m.From, now)
+	if lost == nil || lost.From < bounds.LogStart || lost.Next > m.Limit {
 		return 0, err
 	}
-	m.From = lost.Name.Base
+	if lost.IsPage() && lost.Bytes > int64(m.MaxBytes) {
+		return 0, fmt.Errorf("the lost objects have %d bytes, and the memory allows %d", lost.Bytes, m.MaxBytes)
+	}
+	m.From = lost.From
 	m.Limit = lost.Next
 	m.MaxBytes = int(lost.Bytes)
 	if err := readBatches(b, &m); err != nil || b.Len() == 0 {

@@ -62,3 +62,19 @@ func TestReaderServesAllButTheTwoNewestObjectsUntilEitherIsBack(t *testing.T) {
 		r.expect(back, message.OK)
 	}
 }
+
+func TestReaderServesTheObjectsBeforeManyLostObjects(t *testing.T) {
+	r := newReaderRig(t, "")
+	for base := range int64(6) {
+		r.upload(base, base+1, 10)
+	}
+	img, _, err := image.Empty().Apply(1, &message.TopicRecord{Name: "orders"}, &message.PartitionRecord{})
+	r.check(err)
+	r.Instance = stage.ActorFunc(func(c stage.Context) { r.reader.Receive(imageContext{c, img}) })
+	for _, name := range r.objects[2:] {
+		r.check(r.store.Delete(name))
+	}
+	for offset, want := range []message.Code{message.OK, message.OK, message.CorruptMessage} {
+		r.expect(int64(offset), want)
+	}
+}

@@ -11,7 +11,7 @@ import (
 
 // readManifest returns a tier's manifest, and notes the loss of its newest object.
 func (d *uploaderJobDone) readManifest(store logview.Store, t *logview.Tier, now time.Time) (*remote.Manifest, error) {
-	m, err := remote.SalvageManifest(store, t, now)
+	m, err := remote.SalvageManifest(store, t, d.historyEpoch, now)
 	if m.IsSalvaged() {
 		d.lost = append(d.lost, &probeOffset{d.from.Address.Partition, m.Entries[len(m.Entries)-1].Base})
 	}
@@ -38,7 +38,7 @@ func (d *uploaderJobDone) expire(store logview.Store, m *message.ExpireTier, now
 
 // checkObjects notes the lost objects of a range.
 func (d *uploaderJobDone) checkObjects(store logview.Store, m *message.CheckObjects) *message.ObjectsChecked {
-	missing, err := remote.FindMissing(store, m.Tier, m.From, m.Below)
+	missing, err := remote.FindMissing(store, m.Tier, d.historyEpoch, m.From, m.Below)
 	if len(missing) == 0 {
 		return &message.ObjectsChecked{Below: m.Below, Err: err}
 	}

@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
@@ -57,6 +58,8 @@ type uploaderJobDone struct {
 	from     stage.Caller
 	answer   any             // a TierPrepared or an ObjectsChecked
 	builder  *remote.Builder // nil except after an Upload
+	// historyEpoch is the partition's, from before the job.
+	historyEpoch int32
 	// lost has an offset of each object that the job has found lost.
 	lost []*probeOffset
 	// reupload is the request if it was for a lost object.
@@ -78,9 +81,14 @@ func NewUploader(store logview.Store, static setting.Values) *Uploader {
 func (u *Uploader) LimitMemory(bytes int64) { u.objectBytesMax = int(bytes / uploaderJobs) }
 
 // fitMemory returns an upload whose object fits the memory. The partition asks for the rest later.
-// A lost object is written as it was.
+// A lost object is written as it was, and a lost range may take the memory of all uploads.
 func (u *Uploader) fitMemory(c stage.Context, m *message.Upload) *message.Upload {
-	if u.objectBytesMax == 0 || m.MaxBytes <= u.objectBytesMax || isReupload(m) {
+	if isReupload(m) {
+		whole := *m
+		whole.MaxBytes = min(cmp.Or(u.objectBytesMax*uploaderJobs, remote.MaxBytes), remote.MaxBytes)
+		return &whole
+	}
+	if u.objectBytesMax == 0 || m.MaxBytes <= u.objectBytesMax {
 		return m
 	}
 	img := publishedImage(c)
@@ -190,10 +198,14 @@ func (u *Uploader) rateAllows(c stage.Context) bool {
 	return !u.paused
 }
 
+func (u *Uploader) newResult(c stage.Context, job uploaderJob, id message.PartitionID) *uploaderJobDone {
+	return &uploaderJobDone{uploader: u, from: job.from, historyEpoch: publishedImage(c).HistoryEpoch(id)}
+}
+
 func (u *Uploader) startExpiry(c stage.Context, job uploaderJob) {
 	u.running++
 	store, m, now := u.store, job.request.(*message.ExpireTier), c.Now()
-	done := &uploaderJobDone{uploader: u, from: job.from}
+	done := u.newResult(c, job, job.from.Address.Partition)
 	c.Offload(uploadCost, func() any {
 		after, err := done.expire(store, m, now)
 		done.answer = &message.TierPrepared{Tier: after, Err: err}
@@ -204,7 +216,7 @@ func (u *Uploader) startExpiry(c stage.Context, job uploaderJob) {
 func (u *Uploader) startCheck(c stage.Context, job uploaderJob) {
 	u.running++
 	store, m := u.store, job.request.(*message.CheckObjects)
-	done := &uploaderJobDone{uploader: u, from: job.from}
+	done := u.newResult(c, job, m.Partition)
 	c.Offload(checkCost, func() any {
 		done.answer = done.checkObjects(store, m)
 		return done
@@ -213,7 +225,8 @@ func (u *Uploader) startCheck(c stage.Context, job uploaderJob) {
 
 func (u *Uploader) startUpload(c stage.Context, job uploaderJob) {
 	u.running++
-	done := &uploaderJobDone{uploader: u, from: job.from, builder: new(remote.Builder)}
+	done := u.newResult(c, job, job.request.(*message.Upload).Partition)
+	done.builder = new(remote.Builder)
 	if n := len(u.builders); n > 0 {
 		done.builder = u.builders[n-1]
 		u.builders = u.builders[:n-1]
@@ -221,7 +234,7 @@ func (u *Uploader) startUpload(c stage.Context, job uploaderJob) {
 	store, m, nonce, now := u.store, u.fitMemory(c, job.request.(*message.Upload)), c.Rand().Uint64(), c.Now()
 	c.Offload(uploadCost, func() any {
 		if isReupload(m) {
-			bytes, err := reupload(store, done.builder, *m, now)
+			bytes, err := done.uploadAgain(store, *m, now)
 			done.reupload = m
 			done.answer = &message.TierPrepared{Bytes: bytes, Err: err}
 			return done

@@ -30,6 +30,10 @@
 // object is lost, later manifests list it with a placeholder: an entry whose index has the length
 // 1. Reading a placeholder fails until the object is back, whose trailer then leads to its index.
 //
+// If more of the newest objects are lost, a listing finds the newest that remains. Later manifests
+// then have one entry for all lost objects, a lost range. It is a page of level 63, and points to
+// the manifest of the last lost object. It can be read once that object or its predecessor is back.
+//
 // # Format 1
 //
 // Numbers are signed varints, except for checksums and the trailer, which have 4 bytes and are

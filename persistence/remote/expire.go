@@ -63,13 +63,17 @@ func expireObjects(store logview.Store, t *logview.Tier, m *Manifest, limits Lim
 	after.Start = max(t.Start, limits.Start)
 	err = m.visit(store, t.Start, func(e Entry) (bool, error) {
 		// The bytes of a page that begins below the start may include expired objects.
-		counted := !e.IsPage() || e.Base >= t.Start
+		isPage := e.IsPage() && !e.isLostRange()
+		counted := !isPage || e.Base >= t.Start
 		switch {
 		case counted && limits.expire(e, after.Bytes):
 			after.Bytes -= e.Bytes
 			return false, nil
-		case e.IsPage():
+		case isPage:
 			return true, nil
+		// No manifest has this range yet. If its objects return, Bytes must not count deleted ones.
+		case e.isLostRange() && e.Next == t.End && after.Start > e.Base:
+			return false, e.damaged(logview.ErrNoObject)
 		case after.Bytes < t.Bytes:
 			after.Start = max(after.Start, e.Base)
 		}

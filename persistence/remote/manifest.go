@@ -30,8 +30,6 @@ type Entry struct {
 	LastEpoch int32
 	// Section is the object's index, or the page.
 	Section logview.Section
-	// endOf is the tier whose lost objects this page stands for; nil in every stored entry.
-	endOf *logview.Tier
 }
 
 // IsPage reports whether the entry's section is a page and not an index.

@@ -13,13 +13,16 @@ const statsPerListing = 12
 
 // FindMissing returns the first offset of each missing or short object that begins at the offsets
 // from first up to below. It reads no records. Objects that no manifest leads to count as missing.
-func FindMissing(store logview.Store, t *logview.Tier, first, below int64) (missing []int64, err error) {
+func FindMissing(store logview.Store, t *logview.Tier, historyEpoch int32,
+	first, below int64) (missing []int64, err error) {
 	first = max(first, t.Start)
-	entries, err := entriesBetween(store, t, first, below)
-	if IsDamaged(err) {
-		return []int64{first}, nil
+	m, err := SalvageManifest(store, t, historyEpoch, time.Time{})
+	var entries []Entry
+	if m != nil {
+		entries, err = m.entriesBetween(store, first, below)
 	}
-	if err != nil {
+	unlisted, isDamaged := errors.AsType[*Damaged](err)
+	if err != nil && !isDamaged {
 		return nil, err
 	}
 	sizes, err := listSizes(store, entries)
@@ -38,14 +41,13 @@ func FindMissing(store logview.Store, t *logview.Tier, first, below int64) (miss
 			missing = append(missing, max(e.Base, first))
 		}
 	}
+	if isDamaged {
+		missing = append(missing, max(unlisted.First, first))
+	}
 	return missing, nil
 }
 
-func entriesBetween(store logview.Store, t *logview.Tier, first, below int64) (entries []Entry, err error) {
-	m, err := SalvageManifest(store, t, time.Time{})
-	if m == nil {
-		return nil, err
-	}
+func (m *Manifest) entriesBetween(store logview.Store, first, below int64) (entries []Entry, err error) {
 	err = m.visit(store, first, func(e Entry) (open bool, err error) {
 		if n, _ := ParseName(e.Section.Object); !e.IsPage() && n.Base >= first && e.Base < below {
 			entries = append(entries, e)

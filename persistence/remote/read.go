@@ -64,8 +64,8 @@ func readManifestSection(store logview.Store, t *logview.Tier) (*Manifest, error
 
 // ReadPage reads the page of an entry. It finds the entries of a lost page in an earlier object.
 func ReadPage(store logview.Store, e Entry) (*Manifest, error) {
-	if e.endOf != nil {
-		return readLostEnd(store, e)
+	if e.isLostRange() {
+		return readLostRange(store, e)
 	}
 	m, damage := readPageSection(store, e)
 	if !isLost(damage) {

@@ -30,10 +30,10 @@ func unlessDamaged(err error) error {
 	return err
 }
 
-// SalvageManifest is ReadManifest for a tier whose newest object may be lost. It then returns the
+// salvageNewest is ReadManifest for a tier whose newest object may be lost. It then returns the
 // predecessor's manifest with a placeholder for that object. Retention counts the placeholder's age
 // from now on, unless the tier has it.
-func SalvageManifest(store logview.Store, t *logview.Tier, now time.Time) (*Manifest, error) {
+func salvageNewest(store logview.Store, t *logview.Tier, now time.Time) (*Manifest, error) {
 	m, damage := ReadManifest(store, t)
 	n, named := ParseName(t.OrZero().Manifest.Object)
 	if !isLost(damage) || !named {
@@ -52,13 +52,8 @@ func SalvageManifest(store logview.Store, t *logview.Tier, now time.Time) (*Mani
 	case m == nil || m.Entries[0].Base > t.Start:
 		return nil, damage
 	}
-	err = m.visit(store, t.Start, func(e Entry) (open bool, err error) {
-		open = e.IsPage() && e.Base < t.Start // some of its objects have expired
-		if !open {
-			lost.Bytes -= e.Bytes
-		}
-		return open, nil
-	})
+	earlier, err := m.bytesFrom(store, t.Start)
+	lost.Bytes -= earlier
 	if err != nil || lost.Bytes <= 0 || lost.Bytes >= t.Manifest.Position {
 		return nil, cmp.Or(err, damage)
 	}
@@ -66,38 +61,22 @@ func SalvageManifest(store logview.Store, t *logview.Tier, now time.Time) (*Mani
 	return &Manifest{append(m.Entries, lost)}, nil
 }
 
-// SalvageForReading is SalvageManifest for a tier whose two newest objects may be lost. A page then
-// stands for both, which can be read once either is back. Their sizes and the older name are
-// unknown, so no tier can be derived from the result.
-func SalvageForReading(store logview.Store, t *logview.Tier) (*Manifest, error) {
-	m, damage := SalvageManifest(store, t, time.Time{})
-	n, named := ParseName(t.OrZero().Manifest.Object)
-	if !isLost(damage) || !named {
-		return m, damage
-	}
-	m, err := readLinked(store, n, n.isSecondAfter)
-	if m == nil || m.Entries[0].Base > t.Start {
-		return nil, cmp.Or(err, damage)
-	}
-	lost := Entry{Level: 1, Base: m.last().Next, Next: t.End, MaxTimestamp: unknownTimestamp,
-		Section: t.Manifest, endOf: t}
-	return &Manifest{append(m.Entries, lost)}, nil
-}
-
-// readLostEnd reads the page that SalvageForReading has added.
-func readLostEnd(store logview.Store, page Entry) (*Manifest, error) {
-	m, err := SalvageManifest(store, page.endOf, time.Time{})
-	if d, ok := errors.AsType[*Damaged](err); ok {
-		return nil, page.damaged(d.Err)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return &Manifest{m.From(page.Base)}, nil
+// bytesFrom returns the size of the objects that end after an offset. A lost range counts whole.
+func (m *Manifest) bytesFrom(store logview.Store, start int64) (bytes int64, err error) {
+	err = m.visit(store, start, func(e Entry) (open bool, err error) {
+		open = e.IsPage() && !e.isLostRange() && e.Base < start // some of its objects have expired
+		if !open {
+			bytes += e.Bytes
+		}
+		return open, nil
+	})
+	return bytes, err
 }
 
 // IsSalvaged reports whether SalvageManifest has found the newest object lost. m may be nil.
-func (m *Manifest) IsSalvaged() bool { return m != nil && m.last().isPlaceholder() }
+func (m *Manifest) IsSalvaged() bool {
+	return m != nil && (m.last().isPlaceholder() || m.last().isLostRange())
+}
 
 // salvagePage returns the entries of a lost page; nil if they cannot be found. They are the last
 // entries in the manifest of the object before the page's.
@@ -158,7 +137,7 @@ func resolve(store logview.Store, e Entry) (Entry, error) {
 
 // describes reports whether an entry agrees with the entry that an object has for itself.
 func (e Entry) describes(own Entry) bool {
-	if !e.isPlaceholder() {
+	if !e.isPlaceholder() && !e.isLostRange() {
 		return own.Section == e.Section
 	}
 	return own.Base <= e.Base && own.Next == e.Next && own.Bytes == e.Bytes && own.LastEpoch == e.LastEpoch

@@ -28,7 +28,9 @@ func newNumbered(objects int64, isLinked bool) (p *partition, names []string) {
 	return p, names
 }
 
-func (p *partition) salvage() *Manifest { return must(SalvageManifest(p.store, &p.tier, salvagedAt)) }
+func (p *partition) salvage() *Manifest {
+	return must(SalvageManifest(p.store, &p.tier, 0, salvagedAt))
+}
 
 func (p *partition) expire(l Limits) {
 	after, _, err := Expire(p.store, &p.tier, p.salvage(), l)
@@ -111,7 +113,7 @@ func TestALostObjectIsRebuiltOnlyFromItsBatches(t *testing.T) {
 	for uploads := range 3 {
 		eachLoss(func(p *partition, offset int64, name string, _ []byte) {
 			p.uploadMore(uploads)
-			lost, b := must(FindLost(p.store, &p.tier, offset, salvagedAt)), Builder{PageEntries: 2}
+			lost, b := must(FindLost(p.store, &p.tier, 0, offset, salvagedAt)), Builder{PageEntries: 2}
 			must(0, b.Add(batchOf(offset, 1, offset)))
 			if _, err := b.Rebuild(lost, nil); err == nil {
 				t.Fatalf("%s is rebuilt from the batch of another leader", name)
@@ -120,7 +122,7 @@ func TestALostObjectIsRebuiltOnlyFromItsBatches(t *testing.T) {
 			must(0, b.Add(numbered(offset)))
 			p.store.objects[name] = must(b.Rebuild(lost, nil))
 			p.wantAllBut(t, -1)
-			if _, err := p.scan(0); err != nil || must(FindLost(p.store, &p.tier, offset, salvagedAt)) != nil {
+			if _, err := p.scan(0); err != nil || must(FindLost(p.store, &p.tier, 0, offset, salvagedAt)) != nil {
 				t.Fatalf("%s still counts as lost: %v", name, err)
 			}
 		})
@@ -149,7 +151,7 @@ func (p *partition) addOrphan(offset int64) {
 	maps.Copy(p.store.objects, other.store.objects)
 }
 
-func TestAnOrphanNeverReplacesThePredecessor(t *testing.T) {
+func TestAnOrphanOfAnotherHistoryNeverReplacesThePredecessor(t *testing.T) {
 	for _, isLinked := range []bool{true, false} {
 		p, names := newNumbered(4, isLinked)
 		p.addOrphan(2)
@@ -158,8 +160,9 @@ func TestAnOrphanNeverReplacesThePredecessor(t *testing.T) {
 			p.wantAllBut(t, 3)
 		}
 		delete(p.store.objects, names[2])
-		if m, err := SalvageManifest(p.store, &p.tier, salvagedAt); !errors.Is(err, logview.ErrNoObject) {
-			t.Errorf("with links %v, the manifest is guessed: %+v, %v", isLinked, m, err)
+		listed, damage := p.listReadable(must(SalvageManifest(p.store, &p.tier, 3, salvagedAt)))
+		if !errors.Is(damage, logview.ErrNoObject) || len(listed) > 2 || !slices.Equal(listed, names[:len(listed)]) {
+			t.Errorf("with links %v, the manifest is guessed: %q, %v", isLinked, listed, damage)
 		}
 
 		p, names = newNumbered(4, isLinked)
@@ -189,7 +192,7 @@ func TestALossAmongUnlinkedNamesCostsOnlyItsRecordsAfterTheNextUpload(t *testing
 	}
 }
 
-func TestReadersGetOnlyLinkedObjectsBeforeTwoLostObjects(t *testing.T) {
+func TestOnlyLinkedObjectsOfAnEarlierHistoryAreRead(t *testing.T) {
 	for _, isLinked := range []bool{true, false} {
 		p, names := newNumbered(6, isLinked)
 		p.addOrphan(3)
@@ -197,18 +200,14 @@ func TestReadersGetOnlyLinkedObjectsBeforeTwoLostObjects(t *testing.T) {
 		delete(p.store.objects, names[5])
 		delete(p.store.objects, names[4])
 		if isLinked {
-			var listed []string
-			err := must(SalvageForReading(p.store, &p.tier)).Walk(p.store, 0, func(e Entry) error {
-				listed = append(listed, e.Section.Object)
-				return nil
-			})
-			if d, ok := errors.AsType[*Damaged](err); !ok || d.First != 4 || !slices.Equal(listed, names[:4]) {
-				t.Errorf("readers get %q, and then %v", listed, err)
+			listed, d := p.listReadable(must(SalvageManifest(p.store, &p.tier, 3, salvagedAt)))
+			if d.First != 4 || !slices.Equal(listed, names[:4]) {
+				t.Errorf("readers get %q, and then %v", listed, d)
 			}
 			delete(p.store.objects, names[3])
 		}
-		if m, err := SalvageForReading(p.store, &p.tier); !IsDamaged(err) {
-			t.Errorf("with links %v, the manifest is guessed: %+v, %v", isLinked, m, err)
+		if listed, _ := p.listReadable(must(SalvageManifest(p.store, &p.tier, 3, salvagedAt))); listed != nil {
+			t.Errorf("with links %v, the manifest is guessed: %q", isLinked, listed)
 		}
 	}
 }
@@ -234,7 +233,7 @@ func TestFindMissing(t *testing.T) {
 		want         []int64
 	}{{0, 5, 5, nil}, {5, 6, 1, []int64{5}}, {6, 8, 2, []int64{7}}, {0, 40, 2, []int64{5, 7}}, {8, 40, 0, nil}} {
 		store := &sizeCounter{bucket: p.store}
-		got := must(FindMissing(store, &p.tier, c.first, c.below))
+		got := must(FindMissing(store, &p.tier, 0, c.first, c.below))
 		if !slices.Equal(got, c.want) || store.stats != c.stats {
 			t.Errorf("%+v: %v after %d requests", c, got, store.stats)
 		}

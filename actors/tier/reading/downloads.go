@@ -17,6 +17,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/persistence/remote"
 )
@@ -47,6 +48,8 @@ type Machine struct {
 	// IsOutdated is set while this node may lack changes of the metadata. An object can then be
 	// missing because it was given up, which is no damage.
 	IsOutdated bool
+	// Image is this node's metadata; nil before the first.
+	Image *image.Image
 
 	limit     int64
 	cache     cache

@@ -78,7 +78,7 @@ func (m *Machine) Search(now time.Time, caller any, q *message.SearchRemote) {
 		m.answer(r, &message.RemoteFound{})
 		return
 	}
-	m.need(now, r, manifestDownload(q.Tier), func(now time.Time, manifest any) {
+	m.need(now, r, m.manifestDownload(r), func(now time.Time, manifest any) {
 		m.need(now, r, searchDownload(manifest.(*remote.Manifest), q), func(_ time.Time, value any) {
 			found := value.(message.RemoteFound)
 			m.answer(r, &found)
@@ -87,7 +87,9 @@ func (m *Machine) Search(now time.Time, caller any, q *message.SearchRemote) {
 }
 
 func (m *Machine) readTier(now time.Time, r *request) {
-	m.need(now, r, manifestDownload(r.Tier), func(now time.Time, manifest any) { m.readManifest(now, r, manifest.(*remote.Manifest)) })
+	m.need(now, r, m.manifestDownload(r), func(now time.Time, manifest any) {
+		m.readManifest(now, r, manifest.(*remote.Manifest))
+	})
 }
 
 func (m *Machine) readManifest(now time.Time, r *request, manifest *remote.Manifest) {
@@ -213,9 +215,10 @@ func decodedDownload[T interface{ MemoryBytes() int }](k kind, s logview.Section
 	return &Download{keys: []key{{kind: k, section: s}}, transfer: s.Length, memory: s.Length*decodedFactor + itemOverhead, load: load}
 }
 
-func manifestDownload(t *logview.Tier) *Download {
+func (m *Machine) manifestDownload(r *request) *Download {
+	t, historyEpoch := r.Tier, m.Image.HistoryEpoch(r.Partition)
 	return decodedDownload(kindManifest, t.Manifest, func(s logview.Store) (*remote.Manifest, error) {
-		return remote.SalvageForReading(s, t)
+		return remote.SalvageManifest(s, t, historyEpoch, time.Time{})
 	})
 }
 
