@@ -23,10 +23,13 @@ type tierChecker struct {
 	objects map[logview.Tier][]string
 	// uploads counts the versions of tiers that have a new object.
 	uploads int
+	// uploadedTo has the highest end of each partition's tiers, within its present history.
+	uploadedTo map[message.PartitionID]int64
 }
 
 func newTierChecker(t *trial) *tierChecker {
-	return &tierChecker{trial: t, store: &intactStore{Memory: t.store.bucket}, image: image.Empty()}
+	return &tierChecker{trial: t, store: &intactStore{Memory: t.store.bucket}, image: image.Empty(),
+		uploadedTo: map[message.PartitionID]int64{}}
 }
 
 // inspect checks what has changed since the last call.
@@ -57,6 +60,7 @@ func (k *tierChecker) readMetadata() {
 	if k.image == before {
 		return
 	}
+	k.checkBacklogs(before)
 	known := k.objects
 	k.objects = map[logview.Tier][]string{}
 	for topic := range k.image.StoredTopics() {
@@ -75,6 +79,7 @@ func (k *tierChecker) readMetadata() {
 		for _, of := range topic.Partitions {
 			if _, p := k.image.Partition(of.ID()); p != nil {
 				of.Uploaded(p.Tier.OrZero().End)
+				k.store.noteHistory(of, p)
 			}
 		}
 	}
@@ -87,7 +92,7 @@ func (k *tierChecker) checkTier(topic *image.Topic, index int, before *image.Ima
 	k.trial.Note("tier of %s: %+v", label, *p.Tier)
 	err := remote.Walk(k.store, p.Tier, func(e remote.Entry) error {
 		names = append(names, e.Section.Object)
-		if next >= 0 && e.Base != next || next < 0 && e.Base > p.Tier.Start {
+		if next >= 0 && !k.store.continues(e, next) || next < 0 && e.Base > p.Tier.Start {
 			h.Fail(check.TierIsContiguous, "%s: after offset %d comes %s.", label, max(next, p.Tier.Start)-1, e.Section.Object)
 		}
 		next = e.Next
@@ -121,7 +126,7 @@ func (k *tierChecker) checkWrite(name string, data []byte) {
 // checkDeletion is called before an object is deleted.
 func (k *tierChecker) checkDeletion(name string) {
 	k.readMetadata()
-	if k.isLive(name) {
+	if k.isLive(name) && !k.store.mayBeReplaced(name) {
 		k.trial.history.Fail(check.LiveObjectsStay, "%s is deleted.", name)
 	}
 }
@@ -190,7 +195,8 @@ func (k *tierChecker) unsettled() (*check.Invariant, string) {
 		for i, p := range topic.Partitions {
 			for _, node := range p.Replicas {
 				h, id := k.trial.hosts[node-1], topic.PartitionID(int32(i))
-				if broken, what := unsettledReplica(h, id, p.Tier.OrZero().End, own); broken != nil {
+				broken, what := unsettledReplica(h, id, p.Tier.OrZero().End, own)
+				if broken != nil && (broken != check.UploadedLeavesDisk || !k.store.hasLostMany(id)) {
 					return broken, fmt.Sprintf("%s/%d on node %d %s", topic.Name, i, node, what)
 				}
 			}

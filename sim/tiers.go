@@ -48,6 +48,7 @@ func (s *Scenario) drawTiers(r *rand.Rand) {
 	}
 	s.drawBackups(r)
 	s.drawTierFaults(r)
+	s.addBacklogs()
 }
 
 // drawStore draws the brokers' settings for an object store.

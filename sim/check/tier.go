@@ -19,9 +19,11 @@ var (
 		"Once the faults are over, every replica deletes uploaded segments beyond local retention within the bound.")
 	BothTiersAreInRange  = invariant("both-tiers-are-in-range", "No offset between the log start and the high watermark is out of range.")
 	CompactedIsNotTiered = invariant("compacted-is-not-tiered", "No topic is both compacted and tiered, so no deleted key can return.")
-	CutTearsNothing      = invariant("cut-tears-nothing", "The cut of a backup has all of a committed transaction, or nothing of it.")
-	HeldRecordsStay      = invariant("held-records-stay", "A backup reads a log as it was at its cut, or learns that its hold has ended.")
-	RestoredIsTheBackup  = invariant("restored-is-the-backup",
+	BacklogStays         = invariant("backlog-stays",
+		"A reassignment removes no in-sync replica until a tier that is enabled again has passed its former end.")
+	CutTearsNothing     = invariant("cut-tears-nothing", "The cut of a backup has all of a committed transaction, or nothing of it.")
+	HeldRecordsStay     = invariant("held-records-stay", "A backup reads a log as it was at its cut, or learns that its hold has ended.")
+	RestoredIsTheBackup = invariant("restored-is-the-backup",
 		"A read_committed consumer of a restored topic gets the committed records of its backup, at their offsets, and no others.")
 )
 
