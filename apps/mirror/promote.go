@@ -30,6 +30,8 @@ type promoter struct {
 	watcher *watcher
 	caller  caller
 	named   selection
+	// keepsSourceWritable is the job's.
+	keepsSourceWritable bool
 
 	state promotion.State
 	facts promotion.Facts
@@ -44,6 +46,8 @@ type promoter struct {
 	// gaps are from before the last step, and released has the notes on replaced streams.
 	gaps     readiness.Gaps
 	released []string
+	// stillOpen has the notes on promoted topics that the source could not close.
+	stillOpen []string
 	// isInspected: the job has read the source for its gaps, which further attempts do not repeat.
 	isInspected bool
 }
@@ -51,7 +55,7 @@ type promoter struct {
 func (c *conductor) promote(ctx context.Context, q *protocol.MirrorJob,
 	by caller) (*protocol.MirrorPromotion, readiness.Gaps, error) {
 	p := &promoter{link: c.link, topics: c.topics, groups: c.groups, cuts: c.cuts, watcher: c.watcher,
-		caller: by, named: selection{q.Topics, q.Groups}}
+		caller: by, named: selection{q.Topics, q.Groups}, keepsSourceWritable: q.KeepSourceWritable}
 	s := c.watcher.standby
 	if q.DryRun {
 		s.refresh(ctx)
@@ -64,7 +68,7 @@ func (c *conductor) promote(ctx context.Context, q *protocol.MirrorJob,
 		err = cmp.Or(err, s.refusePromotion(p.gaps))
 	}
 	if result != nil {
-		result.Notes = append(result.Notes, p.released...)
+		result.Notes = slices.Concat(result.Notes, p.released, p.stillOpen)
 		if len(p.unread) > 0 {
 			result.Notes = append(result.Notes, "Not checked: the offsets of "+nameSome("group", p.unread)+
 				", which could not be read. Compare them on both clusters.")
@@ -357,8 +361,10 @@ func (p *promoter) finish(ctx context.Context) error {
 	if m == nil {
 		return final{errDeleted}
 	}
-	topics := p.state.Opens(p.watcher.mirrorFacts(img, p.seen, p.named).Topics)
-	if err := p.link.promoteTopics(ctx, img, p.seen, topics, 0); err != nil || !p.state.IsWhole() {
+	topics := p.watcher.mirrorFacts(img, p.seen, p.named).Topics
+	err = p.link.promoteTopics(ctx, img, p.seen, p.state.Opens(topics), 0)
+	p.closeSource(ctx, topics)
+	if err != nil || !p.state.IsWhole() {
 		return err
 	}
 	return p.link.setState(ctx, message.MirrorPromoted)

@@ -51,6 +51,9 @@ func translateSettings(source []kmsg.DescribeConfigsResponseResourceConfig, laye
 		if c.Value == nil || !isOwn && (!slices.Contains(inherited, c.Name) || *c.Value == defaultOf(c.Name, layers)) {
 			continue
 		}
+		if c.Name == setting.PromotedTo { // it closes only the source
+			continue
+		}
 		if why := whyLeftBehind(c.Name, *c.Value, layers); why != "" {
 			t.leftBehind = append(t.leftBehind, fmt.Sprintf("%s: %s", c.Name, why))
 			continue

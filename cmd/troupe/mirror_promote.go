@@ -40,7 +40,9 @@ func newMirrorPromote() *cobra.Command {
 		Long: `Copy the remaining records, check that nobody writes to the source, and make the topics writable. Stop the producers first.
 
 The command waits until that is done, and can be repeated. If you interrupt it, no further promotion starts. With --topic
-and --group it moves one service: a group's last offsets are copied once it has no members at the source, and none after that.`,
+and --group it moves one service: a group's last offsets are copied once it has no members at the source, and none after that.
+
+A Troupe source then refuses producers of the promoted topics, if the mirror's user may change their settings.`,
 		Example: `  troupe mirror promote old --dry-run
   troupe mirror promote old --yes
   troupe mirror promote old --topic invoices --group billing --yes`,
@@ -48,6 +50,8 @@ and --group it moves one service: a group's last offsets are copied once it has 
 	c.Flags().StringSliceVar(&m.job.Groups, "group", nil, "only this `group`, where * is a wildcard; may be repeated")
 	c.Flags().Var(when.Flag(&m.job.Quiet, 2*time.Second), "quiet-for",
 		"how long the source must have been without new records")
+	c.Flags().BoolVar(&m.job.KeepSourceWritable, "keep-source-writable", false,
+		"let a Troupe source go on taking writes, as when the target is only a clone")
 	c.Flags().Var(when.Flag(&m.timeout, 0), "timeout", "give up after this long; 0 waits forever")
 	return c
 }

@@ -99,6 +99,8 @@ type MirrorJob struct {
 	Groups []string `json:"groups,omitempty"`
 	// Quiet is how long the source must have had no new record before a promotion; 0: two seconds.
 	Quiet time.Duration `json:"quiet,omitempty"`
+	// KeepSourceWritable keeps a promotion from closing its topics at a Troupe source.
+	KeepSourceWritable bool `json:"keep_source_writable,omitempty"`
 	// NoInherit keeps a new mirror from taking options from the one that it reverses or replaces.
 	NoInherit bool `json:"no_inherit,omitempty"`
 	// WithTopics has delete remove the topics that are not promoted.

@@ -33,6 +33,8 @@ func TestM9PromotionNoticesProducers(t *testing.T) {
 	west.promote()
 	west.awaitCopy(east, "orders")
 
+	east.wantReadOnly("orders")
+	east.troupe("config", "set", "topic", "orders", "promoted.to=")
 	east.write("orders", 0, "late", 4)
 	west.awaitStatus("the late records", func(s protocol.MirrorStatus) bool { return topicOf(s, "orders").LateRecords == 4 })
 	west.refused("4 records at the source that it was promoted without", "mirror", "verify", "m")
@@ -172,4 +174,26 @@ func TestDeleteKeepsOnlyPromotedTopics(t *testing.T) {
 	west.awaitRecords("deleted", before)
 	west.wantOffset("billing", "promoted", 4)
 	west.write("promoted", 0, "here", 1)
+}
+
+func TestAPromotionClosesOnlyItsTopicsAtTheSource(t *testing.T) {
+	east, west := newPair(t)
+	for _, topic := range []string{"moved", "cloned", "left"} {
+		east.fill(topic, 3)
+	}
+	west.mirror(east)
+	west.promote("--topic", "cloned", "--keep-source-writable")
+	west.promote("--topic", "moved")
+	east.wantReadOnly("moved")
+	east.write("left", 0, "more", 1)
+	west.troupe("mirror", "update", "m", "--exclude-topics", "left")
+	west.promote()
+	east.write("left", 0, "late", 1)
+	east.write("cloned", 0, "late", 1)
+
+	west.write("moved", 0, "abroad", 1)
+	east.troupe("mirror", "failback", "m", "--from", west.bootstrap, "--topics", "moved", "--yes")
+	east.promote()
+	east.write("moved", 0, "home", 1)
+	west.wantReadOnly("moved")
 }

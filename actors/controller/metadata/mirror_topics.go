@@ -308,7 +308,8 @@ func (t mirroredTopic) promote() message.Problem {
 		t.collectPartition(int32(i), next)
 	}
 	source := t.topic.Mirror.Settings
-	return t.changeSettings(overridesWhileMirrored(source), overridesOf(source))
+	// The next cluster in a chain of mirrors may have closed this copy.
+	return t.changeSettings(overridesWhileMirrored(source).With(setting.PromotedTo, new("")), overridesOf(source))
 }
 
 // raisedEnds corrects the ends of a promoted topic without cuts, whose copiers could append until
