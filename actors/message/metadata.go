@@ -184,6 +184,7 @@ const (
 	tagIDName
 	tagShortLived
 	tagAwaitsReplicas
+	tagFormerTier
 )
 
 func (*ClusterRecord) metadataRecord() recordTag         { return tagCluster }

@@ -425,6 +425,7 @@ var newRecordWithFields = map[recordTag]func() MetadataRecord{
 	tagIDName:            func() MetadataRecord { return new(IDNameRecord) },
 	tagShortLived:        func() MetadataRecord { return new(ShortLivedRecord) },
 	tagAwaitsReplicas:    func() MetadataRecord { return new(AwaitsReplicasRecord) },
+	tagFormerTier:        func() MetadataRecord { return new(FormerTierRecord) },
 	tagProbation:         func() MetadataRecord { return new(ProbationRecord) },
 	tagMirrorWithReports: func() MetadataRecord { return &MirrorRecord{Mirror: Mirror{Reports: []string{}}} },
 	tagMirrorWithGroups:  func() MetadataRecord { return &MirrorRecord{Mirror: Mirror{CopiedGroups: []string{}}} },

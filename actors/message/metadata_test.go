@@ -45,6 +45,7 @@ func everyRecord() []MetadataRecord {
 		&FormerMirrorRecord{FormerMirror{"m", "c", "{}", []FormerCopy{{id, TopicID{4}}}, MirrorFailedOver,
 			[]ACL{{Name: "g"}}}, true},
 		&MirroredPartitionRecord{MirroredPartition: MirroredPartition{Rewind: Rewind{To: 3, AsideFrom: 9}}},
+		&FormerTierRecord{PartitionID{Topic: id, Index: 7}, FormerTier{End: 1 << 40, LeaderEpoch: 3}},
 		&MirrorRecord{Mirror: Mirror{CopiedGroups: []string{"g"}}},
 		&MirrorRecord{Mirror: Mirror{Reports: []string{"{}"}}},
 		&MirrorCutRecord{Mirror: "m", Cut: MirrorCut{Sequence: 2, Millis: 1 << 41, Offsets: "\x00\xff"}},

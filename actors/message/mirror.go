@@ -88,7 +88,8 @@ const (
 	// RewindDiverged: the source of a failback lacks the tail, which is set aside. Compaction may have
 	// relied on it.
 	RewindDiverged
-	// RewindOutdated: the log cannot be continued, and the source has all of it that counts.
+	// RewindOutdated: the log cannot be continued, and is copied again. Its records are kept in a
+	// file until then.
 	RewindOutdated
 )
 

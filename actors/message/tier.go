@@ -22,6 +22,28 @@ type CommitTier struct {
 // TierCommitted answers CommitTier. The change itself arrives with the metadata.
 type TierCommitted struct{ Code Code }
 
+// FormerTier is where a partition's tier ended when its tiering was last disabled. The logs of its
+// replicas may begin anywhere below that offset.
+type FormerTier struct {
+	End int64
+	// LeaderEpoch is the partition's at that time.
+	LeaderEpoch int32
+}
+
+// FormerTierRecord replaces the FormerTier of a partition. It changes no epoch.
+type FormerTierRecord struct {
+	Partition PartitionID
+	FormerTier
+}
+
+func (*FormerTierRecord) metadataRecord() recordTag { return tagFormerTier }
+
+func (r *FormerTierRecord) fields(c *codec) {
+	partitionIDFields(c, &r.Partition)
+	number(c, &r.End)
+	number(c, &r.LeaderEpoch)
+}
+
 // Upload asks the uploader to write the next object of a partition. TierPrepared answers it.
 // With a From below the tier's end, it writes the object with that offset again if it is lost.
 type Upload struct {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/partition/producers"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/record"
@@ -244,6 +245,8 @@ func validateClientBatch(leadership *message.Leadership, b record.Batch) (messag
 	switch a := b.Attributes(); {
 	case leadership.Internal:
 		return message.InvalidTopicException, "clients may not write to internal topics"
+	case leadership.Config.PromotedTo != "":
+		return message.PolicyViolation, setting.PromotedReason(leadership.Config.PromotedTo)
 	case a.Has(record.Control):
 		return message.InvalidRecord, "clients may not write control records"
 	case a.Has(record.LogAppendTime):

@@ -185,6 +185,9 @@ func (p *Partition) Receive(c stage.Context) {
 	if p.phase == open && p.log.HasDamagedCopy() && p.replica.InSync() && p.replica.HasCaughtUp() {
 		p.localLog().deleteDamagedCopy(c)
 	}
+	if p.phase == open && p.replica.Leadership().Mirror != nil && p.setAside.outdated.mayExist() {
+		p.setAside.outdated.applyFate(c, p.localLog(), p.replica.HighWatermark())
+	}
 	if p.carried.unproven {
 		p.advanceComparison(c)
 	}
@@ -275,6 +278,8 @@ func (p *Partition) dispatch(c stage.Context) {
 	case *checkISR, *message.NodeUnreachable, *message.PartitionsAltered, *successorMissing, *patienceOver,
 		*message.DiskRoom:
 		p.receiveISR(c)
+	case *outdatedMoved:
+		m.log(c, p.replica.Leadership().TopicName)
 	case *checkTier, *message.TierPrepared, *message.TierCommitted, *message.RemovalPermitted, *message.ShareResult:
 		p.receiveTier(c)
 	case *reportElectionBase:

@@ -34,6 +34,8 @@ type setAside struct {
 	failed bool
 	// deletes is set if the replica is deleted after the copy.
 	deletes bool
+	// outdated has the records that a mirror copies again.
+	outdated outdatedCopy
 }
 
 // setAsideDone is the result of a copy.
@@ -41,6 +43,8 @@ type setAsideDone struct {
 	file aside.File
 	// reverted is set if the reason is Leadership.SetAsideFirst.
 	reverted bool
+	// isOutdated is set if the file is that of an outdatedCopy.
+	isOutdated bool
 	// damaged counts the offsets that the file lacks because they cannot be read.
 	damaged int64
 	err     error
@@ -91,9 +95,12 @@ func (s *setAside) begin(c stage.Context, l localLog, from int64, reverted bool)
 	}
 	s.running = true
 	f, files, view, gaps := asideFile(l, from), c.FS(), l.View(logview.Bounds{}), l.Gaps()
+	done, write := &setAsideDone{file: f, reverted: reverted, isOutdated: !reverted && l.isOutdated()}, aside.Write
+	if done.isOutdated {
+		write = outdatedWriter(l)
+	}
 	c.Offload(setAsideCost, func() any {
-		done := &setAsideDone{file: f, reverted: reverted}
-		done.err = aside.Write(files, f, intactBatches(view, from, gaps, &done.damaged))
+		done.err = write(files, f, intactBatches(view, from, gaps, &done.damaged))
 		return done
 	})
 }
@@ -149,6 +156,10 @@ func (s *setAside) done(c stage.Context, m *setAsideDone) {
 		meanwhile = "neither deletes nor copies any until it works or the settings are corrected"
 	}
 	switch {
+	case m.isOutdated:
+		s.saved = f
+		s.outdated.written(c, f, m.err)
+		m.err = nil
 	case m.err == nil:
 		s.saved = f
 		c.Log().Error("committed records set aside: "+reason+"; "+asideRemedy(f.Topic),

@@ -113,7 +113,8 @@ func noteOf(mirror string, r promotion.Reason) string {
 	case promotion.SourceIsCopy:
 		return "The source's topics are a mirror's copies themselves, so transactions can be torn."
 	case promotion.StartingOver:
-		return "Partitions of " + the("topic") + " were being copied again from their start, and are empty."
+		return "Partitions of " + the("topic") + " were being copied again from their start, and are empty." +
+			" `troupe salvage` reads their former records, unless a full disk has deleted them."
 	case promotion.StoppedEarlier:
 		return "The copying of " + the("topic") + " had stopped earlier."
 	case promotion.NeverCopied:

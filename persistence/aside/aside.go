@@ -58,13 +58,21 @@ func Write(files vfs.FS, f File, batches iter.Seq2[[]byte, error]) error {
 	if err := files.MkdirAll(path.Dir(name)); err != nil {
 		return err
 	}
+	if err := writeWhole(files, name, batches); err != nil {
+		return err
+	}
+	return f.syncDirs(files)
+}
+
+func writeWhole(files vfs.FS, name string, batches iter.Seq2[[]byte, error]) error {
 	if err := writeBatches(files, name+tempExt, batches); err != nil {
 		return errors.Join(err, files.RemoveAll(name+tempExt))
 	}
-	if err := files.Rename(name+tempExt, name); err != nil {
-		return err
-	}
-	for _, dir := range []string{path.Dir(name), Dir, "."} {
+	return files.Rename(name+tempExt, name)
+}
+
+func (f File) syncDirs(files vfs.FS) error {
+	for _, dir := range []string{path.Dir(f.Path()), Dir, "."} {
 		if err := files.SyncDir(dir); err != nil {
 			return err
 		}

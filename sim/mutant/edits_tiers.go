@@ -69,6 +69,14 @@ if planted.Is("tier-loss-stops-uploads") {
 	return remote.ReadManifest(store, t)
 }
 `},
+	{"persistence/remote/lost_range.go", `if m == nil && err == nil {`,
+		`if m == nil && err == nil && !planted.Is("tier-loss-hides-older") {`},
+	{"actors/controller/metadata/tier_backlog.go", `awaitsBacklog(r *partitionChange) bool {`,
+		`awaitsBacklog(r *partitionChange) bool {
+if planted.Is("tier-backlog-removed") {
+	return false
+}
+`},
 	{"actors/tier/reading/requests.go", `case e.IsPage():`, `
 case planted.Is("tier-loss-skipped") && e.Section.Length == 1 && e.Next < r.Tier.End:
 	r.Offset = e.Next

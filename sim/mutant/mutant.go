@@ -316,6 +316,8 @@ var All = []Mutant{
 	{"old-position-committed", Swarm, "A member commits its position in a topic that was created again."},
 	{"tier-loss-stops-uploads", Swarm, "Uploads wait for a lost object that has the manifest."},
 	{"tier-loss-skipped", Swarm, "Readers pass the records of a lost object without an error."},
+	{"tier-loss-hides-older", Swarm, "The loss of the three newest objects makes the older ones unreadable."},
+	{"tier-backlog-removed", 3, "A reassignment removes replicas while a tier that is enabled again has a backlog."},
 	{"tier-short-log-leads", 3, "A leader appends to a log that does not continue the tier."},
 	{"backup-pause-ignored", 1, "Transactions are committed during a backup's pause."},
 	{"backup-pause-undrained", 3, "A backup's pause does not wait for the markers of earlier commits."},

@@ -119,7 +119,7 @@ func TestTakeoverThroughAMirror(t *testing.T) {
 	mirror("create", "old", "--from", old.Addr, "--topics", "early,late")
 	stopOnJava(t, java.rest, "early-read", "early-write")
 	takeOver(t, from, to, "early-read", 1, "early is still a copy")
-	mirror("promote", "old", "--yes")
+	mirror("promote", "old", "--yes", "--keep-source-writable")
 
 	appendText(t, file("late.in"), "two\n")
 	awaitFile(t, file("late.out"), "one\ntwo\n")

@@ -100,7 +100,8 @@ func TestMirror(t *testing.T) {
 	here.paste(here.await(admin.FindingMirrorPaused).Findings[0])
 	here.await()
 
-	here.run("mirror", "promote", "old", "--topic", "orders", "--quiet-for", "100ms", "--timeout", "1m", "--yes")
+	here.run("mirror", "promote", "old", "--topic", "orders", "--quiet-for", "100ms", "--timeout", "1m", "--yes",
+		"--keep-source-writable")
 	write(producer, "orders")
 	awaitMetrics(t, node, `mirror_late_records\S+ 2$`)
 	here.wantText(here.await(admin.FindingMirrorLateRecords).Findings[0], "orders: 2 records")

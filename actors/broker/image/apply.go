@@ -80,6 +80,8 @@ func (d *Draft) apply(r message.MetadataRecord) error {
 		return d.setPartition(r)
 	case *message.TierRecord:
 		return d.setTier(r)
+	case *message.FormerTierRecord:
+		return d.setFormerTier(r)
 	case *message.RestoreRecord:
 		return d.setRestore(r)
 	case *message.TopicRemoved:
@@ -213,6 +215,7 @@ func (d *Draft) setPartition(r *message.PartitionRecord) error {
 		Leader: r.Leader, LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch,
 		Replicas: r.Replicas, ISR: r.ISR, ELR: r.ELR, LastKnownELR: r.LastKnownELR, Adding: r.Adding, Removing: r.Removing,
 		Unclean: r.Unclean, Emptied: r.Emptied, Placement: r.Placement, Tier: t.Partitions[at].Tier, Mirror: t.Partitions[at].Mirror,
+		FormerTier: t.Partitions[at].FormerTier,
 	}
 	return nil
 }
@@ -234,6 +237,14 @@ func (d *Draft) setTier(r *message.TierRecord) error {
 	p, err := d.partition(r.Partition)
 	if err == nil {
 		p.Tier = new(r.Tier)
+	}
+	return err
+}
+
+func (d *Draft) setFormerTier(r *message.FormerTierRecord) error {
+	p, err := d.partition(r.Partition)
+	if err == nil {
+		p.FormerTier = new(r.FormerTier)
 	}
 	return err
 }

@@ -130,6 +130,8 @@ type Partition struct {
 	Placement message.Placement
 	// Tier is the part of the log in the object store; nil if it never had one.
 	Tier *logview.Tier
+	// FormerTier is nil unless tiering was disabled while the tier had records.
+	FormerTier *message.FormerTier
 	// Mirror is nil unless a mirror copies the partition, or has copied it.
 	Mirror *message.MirroredPartition
 }

@@ -12,7 +12,7 @@ var (
 	// protectiveSettings change only by a request that names them. So do the settings that make a
 	// topic a stream: tools that replace all overrides would end one.
 	protectiveSettings = []string{protocol.DeletionProtection, protocol.OriginTopics, setting.PartitionsFixed,
-		protocol.RetentionPausedUntil, setting.RegistryLostAt,
+		protocol.RetentionPausedUntil, setting.RegistryLostAt, setting.PromotedTo,
 		"nats.subjects", "nats.stream", "nats.prefix", setting.NATSHistory}
 	// A NATS client's stream has also set the ownLogSettings.
 	ownLogSettings = []string{"cleanup.policy", "retention.ms", "retention.bytes", "max.message.bytes"}

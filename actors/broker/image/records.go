@@ -72,6 +72,9 @@ func (t *Topic) records(to []message.MetadataRecord) []message.MetadataRecord {
 		if p.Tier != nil {
 			to = append(to, &message.TierRecord{Partition: id, Tier: *p.Tier})
 		}
+		if p.FormerTier != nil {
+			to = append(to, &message.FormerTierRecord{Partition: id, FormerTier: *p.FormerTier})
+		}
 		if p.Mirror != nil {
 			to = append(to, &message.MirroredPartitionRecord{Partition: id, MirroredPartition: *p.Mirror})
 		}

@@ -32,6 +32,7 @@ func (t *task) alterConfigs(m *message.AlterConfigs) *message.Results {
 		})
 	}
 	t.recheckElections()
+	completeAfterSettings(t)
 	return answer
 }
 

@@ -150,7 +150,7 @@ func (t *task) recordUnclean(p *message.PartitionRecord) {
 // that alone would leave fewer in sync than min.insync.replicas or min.insync.racks.
 func (r *partitionChange) completeReassignment() {
 	p := r.next
-	if len(p.Adding)+len(p.Removing) == 0 {
+	if len(p.Adding)+len(p.Removing) == 0 || awaitsBacklog(r) {
 		return
 	}
 	stay, inSync := except(p.Replicas, p.Removing...), except(p.ISR, p.Removing...)

@@ -29,6 +29,7 @@ func (t *task) commitTier(m *message.CommitTier) *message.TierCommitted {
 		code = message.InvalidRequest
 	default:
 		t.apply(&message.TierRecord{Partition: m.Partition, Tier: m.Tier})
+		completeAfterUpload(t, m.Partition)
 	}
 	return &message.TierCommitted{Code: code}
 }
@@ -68,6 +69,7 @@ func (t *task) emptyTiers(topic *image.Topic, matches func(*logview.Tier) bool) 
 		if !matches(p.Tier) {
 			continue
 		}
+		noteFormerTier(t, topic.PartitionID(int32(i)), &p)
 		before := p.Tier.OrZero()
 		empty := logview.Tier{Version: before.Version + 1, Start: before.Start, End: before.Start, LastEpoch: -1}
 		t.collect(&message.TierRecord{Partition: topic.PartitionID(int32(i)), Tier: empty})

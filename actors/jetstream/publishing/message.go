@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/jetstream/batches"
 	"github.com/troupe-broker/troupe/actors/jetstream/content"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -110,6 +111,9 @@ func (p *Publisher[R]) publish(v *View, subject string, in *message.NATSMessage)
 
 // admit gives a message its key, or returns why it is refused whatever its headers are.
 func (p *Publisher[R]) admit(v *View, m *Message, headerBytes int) *server.ApiError {
+	if v.PromotedTo != "" {
+		return server.NewJSStreamStoreFailedError(errors.New(setting.PromotedReason(v.PromotedTo)))
+	}
 	key, ok := v.Definition.Prefix.Key(m.Subject)
 	if !ok {
 		return server.NewJSStreamStoreFailedError(errNoKey)

@@ -76,6 +76,8 @@ type View struct {
 	MaxMessageBytes, SegmentBytes int
 	// Schemas is what the topic validates.
 	Schemas setting.SchemaValidation
+	// PromotedTo is the cluster that takes the messages of clients now; empty if this one does.
+	PromotedTo string
 	// Active is set once the stream serves clients.
 	Active bool
 	// Deposed is set if another node may lead by now.

@@ -174,7 +174,7 @@ var (
 
 // init registers the rows of the tables, which are static data, by scope and name.
 func init() {
-	register(OfTopic, topicSettings, topicOwn, topicSchemas, topicRegistry, topicQueues)
+	register(OfTopic, topicSettings, topicOwn, topicSchemas, topicRegistry, topicQueues, topicMirrors)
 	register(OfBroker, brokerNode, brokerNetwork, brokerMesh, brokerLog, brokerReplication, brokerMetadata, brokerGroups, brokerTransactions,
 		brokerSecurity, brokerAccess, brokerRest, brokerOwn, brokerRemote, brokerQueues, brokerClientMetrics)
 	register(OfGroup, groupSettings, groupQueues, queueRules)

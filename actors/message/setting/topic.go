@@ -57,6 +57,8 @@ type Topic struct {
 	AgesByArrival bool
 	// HeldByGroups: nobody has chosen RetentionMillis, so it spares what consumer groups still need.
 	HeldByGroups bool
+	// PromotedTo is the cluster that takes the topic's records now; empty if this one does.
+	PromotedTo string
 }
 
 // TopicFrom resolves a topic's overrides and a broker's layers. The values must have been checked.
@@ -111,6 +113,7 @@ func TopicFrom(own map[string]string, l Layers) Topic {
 		TakesDeadLetters:         isTrue(text(DeadLetterTarget)),
 		AgesByArrival:            hasSafeguards,
 		HeldByGroups:             hasSafeguards && !values.isChosen("retention.ms"),
+		PromotedTo:               own[PromotedTo],
 	}
 }
 

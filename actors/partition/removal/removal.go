@@ -110,7 +110,7 @@ func (s State) Diverged(at int64) Truncation {
 // Rewind returns the truncation of a log whose tail a mirror has voided.
 func (s State) Rewind(r message.Rewind) Truncation {
 	t := Truncation{To: r.To, Fully: r.To <= s.Start, From: max(r.To, r.AsideFrom, s.Start)}
-	t.SetAside = r.Cause != message.RewindOutdated && t.From < s.End
+	t.SetAside = t.From < s.End
 	if r.Cause == message.RewindDiverged && r.To < s.CompactedThrough { // as in Diverged
 		t.To = 0
 		t.Fully = true

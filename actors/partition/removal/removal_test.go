@@ -112,7 +112,7 @@ func TestTruncations(t *testing.T) {
 		"rewind to a cut":               {state().Rewind(message.Rewind{Cause: message.RewindToCut, To: 80}), 80, false, 80},
 		"rewind below the start":        {state().Rewind(message.Rewind{Cause: message.RewindDiverged, To: 5}), 5, true, 10},
 		"rewind of an empty log":        {state(empty).Rewind(message.Rewind{Cause: message.RewindDiverged}), 0, true, none},
-		"rewind of an outdated log":     {state().Rewind(message.Rewind{Cause: message.RewindOutdated}), 0, true, none},
+		"rewind of an outdated log":     {state().Rewind(message.Rewind{Cause: message.RewindOutdated}), 0, true, 10},
 		"rewind below compaction":       {state(through81).Rewind(message.Rewind{Cause: message.RewindDiverged, To: 80}), 0, true, 80},
 		"behind the leader's start":     {state().StartOver(120, -1), 120, true, none},
 		"start below the log's":         {state().StartOver(0, -1), 0, true, 10},

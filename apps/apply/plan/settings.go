@@ -121,7 +121,7 @@ func (t TopicState) isNATSOwned() bool { return !setting.ParseStream(t.Own[natsS
 func (t TopicState) keeps(name string) bool {
 	switch name {
 	case protocol.DeletionProtection, protocol.OriginTopics, takesLetters, "nats.subjects", "nats.prefix",
-		setting.PartitionsFixed, protocol.RetentionPausedUntil:
+		setting.PartitionsFixed, protocol.RetentionPausedUntil, setting.PromotedTo:
 		return true
 	case cleanupPolicy, messageBytes, "retention.ms", "retention.bytes":
 		return t.isNATSOwned() || isTrue(t.Own[takesLetters])
