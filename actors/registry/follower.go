@@ -216,7 +216,7 @@ func applyBatches(e *catalog.Editor, m *message.SchemasRead, from int64) *applie
 		for r, err := range record.All(b, decompressedBytesMax) {
 			offset := b.BaseOffset() + int64(r.OffsetDelta)
 			if err != nil {
-				countSkipped(e)
+				e.SkipDamage()
 			} else if offset >= from {
 				err = e.Apply(catalog.Record{Key: r.Key, Value: r.Value}, offset, r.Timestamp)
 			}
@@ -226,14 +226,11 @@ func applyBatches(e *catalog.Editor, m *message.SchemasRead, from int64) *applie
 		}
 	}
 	if m.Lost {
-		countSkipped(e)
+		e.SkipDamage()
 	}
 	out.needsUpkeep = m.Next.Offset >= m.End && len(e.Catalog().Upkeep()) > 0
 	return out
 }
-
-// countSkipped raises the catalog's count of skipped records, by a record without a key.
-func countSkipped(e *catalog.Editor) { _ = e.Apply(catalog.Record{}, -1, -1) }
 
 func (f *follower) chunkApplied(c stage.Context, m *appliedChunk) {
 	for _, s := range m.skipped[:min(len(m.skipped), skipsLoggedMax-f.skipsLogged)] {

@@ -263,7 +263,11 @@ func TestDamageIsRepairedOrSkipped(t *testing.T) {
 			if got := c.sync(true); got.Len() != versions || got.Skipped() != int64(3-versions) {
 				t.Errorf("%d versions, %d skipped records\n%s", got.Len(), got.Skipped(), &c.log)
 			}
-			c.register("a", "fourth", 4)
+			if versions == 3 {
+				c.register("a", "fourth", 4)
+			} else {
+				c.expectOneGap(3)
+			}
 		})
 	}
 }

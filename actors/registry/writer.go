@@ -112,6 +112,7 @@ func (w *writer) decideGroup(c stage.Context, synced message.Problem) {
 	d := &decider{rules: w.opts.Rules, editor: view.Catalog.Edit(), offset: view.Offset, millis: c.Now().UnixMilli(), mirror: mirrorOf(img),
 		batchBytesMax: int(min(int64(config.MaxMessageBytes), config.SegmentBytes))}
 	d.rules.LostMillis = lostMillis(img, t)
+	d.rules.NowMillis = d.millis
 	w.request = c.Offload(decideCost, func() any { return d.decideAll(changes) })
 }
 

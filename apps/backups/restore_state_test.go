@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -70,8 +71,8 @@ func TestUsersRulesQuotasAndSchemasAreRestored(t *testing.T) {
 	if !reflect.DeepEqual(same(c), same(again)) || reflect.DeepEqual(c.Credentials[2], again.Credentials[2]) {
 		t.Errorf("%+v is restored from %+v", again.Metadata, c.Metadata)
 	}
-	if next, same := h.register("second", `"\"long\""`), h.register("first", `"\"string\""`); !strings.Contains(next, `"id":2`) ||
-		!strings.Contains(same, `"id":1`) {
+	if next, same := h.register("second", `"\"long\""`), h.register("first", `"\"string\""`); !isAfterGap(next) ||
+		!strings.Contains(same, `"id":1,`) {
 		t.Errorf("the registry answers %s and %s", next, same)
 	}
 }
@@ -225,3 +226,6 @@ func TestAGroupRepeatsNothingAfterARestore(t *testing.T) {
 		}
 	}
 }
+
+// isAfterGap reports whether the response to a registration has an ID of at least five digits.
+func isAfterGap(response string) bool { return regexp.MustCompile(`"id":\d{5}`).MatchString(response) }

@@ -46,7 +46,7 @@ func TestAPartialBackupHasItsTopicsWithOffsetsAndSchemas(t *testing.T) {
 	h.restore(old.store, RestoreOptions{ID: made.ID})
 	h.expectRecords("billing.us", old.records("billing.us"))
 	h.expectOffset("of-orders", "orders", 1)
-	if next := h.register("other", `"\"long\""`); !strings.Contains(next, `"id":2`) {
+	if next := h.register("other", `"\"long\""`); !isAfterGap(next) {
 		t.Errorf("the registry answers %s", next)
 	}
 

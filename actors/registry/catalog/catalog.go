@@ -44,9 +44,13 @@ type Catalog struct {
 	lastIDs sorted.Map[int32]
 	// unsavedIDs has the contexts whose highest id may be in no record that outlives compaction.
 	unsavedIDs sorted.Map[struct{}]
-	spellings  spellings
-	bytes      int64
-	skipped    int64
+	// gaps has the newest gap in the ids of each context that has one.
+	gaps sorted.Map[gap]
+	// damages counts the parts of the topic that could not be read.
+	damages   int
+	spellings spellings
+	bytes     int64
+	skipped   int64
 }
 
 // Empty returns the catalog of a topic without records.
@@ -58,7 +62,7 @@ func Empty() *Catalog {
 		bySubject: tree(compareSubjects), byID: tree(compareIDs), byGUID: tree(compareGUIDs), byText: tree(compareTexts),
 		referrers: sorted.NewSet((*referrer).less),
 		configs:   sorted.NewMap[*Config](), modes: sorted.NewMap[Mode](), lastIDs: sorted.NewMap[int32](),
-		unsavedIDs: sorted.NewMap[struct{}](), spellings: newSpellings(),
+		unsavedIDs: sorted.NewMap[struct{}](), gaps: sorted.NewMap[gap](), spellings: newSpellings(),
 	}
 }
 

@@ -28,6 +28,7 @@ func (c *Catalog) clone() *Catalog {
 		bySubject: c.bySubject.Copy(), byID: c.byID.Copy(), byGUID: c.byGUID.Copy(), byText: c.byText.Copy(),
 		referrers: c.referrers.Copy(), configs: c.configs.Copy(), modes: c.modes.Copy(), lastIDs: c.lastIDs.Copy(),
 		unsavedIDs: c.unsavedIDs.Copy(), spellings: c.spellings.clone(), bytes: c.bytes, skipped: c.skipped,
+		gaps: c.gaps.Copy(), damages: c.damages,
 	}
 }
 
@@ -106,6 +107,8 @@ func (e *Editor) applySmall(k key, v smallValue, isTombstone bool) {
 		if v.LastID == e.c.LastID(context) {
 			e.c.unsavedIDs.Delete(context)
 		}
+	case k.Type == keyNoop && Unqualified(k.Subject) == gapSubject:
+		e.applyGap(Context(k.Subject), v)
 	}
 }
 

@@ -98,6 +98,7 @@ type smallValue struct {
 	Tenant  string `json:"tenant,omitempty"`
 	Context string `json:"context,omitempty"`
 	LastID  int32  `json:"lastId,omitempty"`
+	LostAt  int64  `json:"lostAt,omitempty"`
 }
 
 // marshal returns the JSON of a value of this package, which cannot fail.

@@ -36,6 +36,8 @@ type Rules struct {
 	BytesMax int64
 	// LostMillis is the last time at which the newest schemas may have been lost; 0: never.
 	LostMillis int64
+	// NowMillis is the time of the decision. It only sets the size of a gap in the ids.
+	NowMillis int64
 }
 
 // Action is the kind of a change.

@@ -109,7 +109,11 @@ func (r Rules) addVersion(c *candidate) (Decision, error) {
 	if err != nil {
 		return Decision{}, err
 	}
-	return r.store(v, nil)
+	d, err := r.store(v, nil)
+	if context := catalog.Context(v.Subject); err == nil && int64(v.ID) > int64(r.Catalog.LastID(context))+1 {
+		d.Records = append(d.Records, catalog.GapRecord(context, v.ID, r.LostMillis))
+	}
+	return d, err
 }
 
 func (c *candidate) version(number int32) *catalog.Version {
@@ -151,22 +155,16 @@ const (
 
 // lostIDs returns how many IDs a context skips, because clients may know other schemas by them.
 func (r Rules) lostIDs(context string) int64 {
-	if r.LostMillis == 0 {
+	if !r.Catalog.MayLackIDs(context, r.LostMillis) {
 		return 0
 	}
-	newest := int64(0)
+	var since int64 // when the last known ID was given; a deletion renews a version's timestamp
 	for v := range r.Catalog.WithID(context, r.Catalog.LastID(context)) {
-		if !v.Deleted && (newest == 0 || v.Timestamp < newest) { // a deletion renews the timestamp
-			newest = v.Timestamp
+		if since == 0 || v.Timestamp < since {
+			since = v.Timestamp
 		}
 	}
-	switch {
-	case newest > r.LostMillis:
-		return 0
-	case newest == 0:
-		return lostIDsMin
-	}
-	return lostIDsMin + (r.LostMillis-newest)/millisPerLostID%lostIDsMax
+	return lostIDsMin + max(r.NowMillis-since, 0)/millisPerLostID%lostIDsMax
 }
 
 // store returns the records that add a version, after those that delete others for good.
