@@ -53,6 +53,7 @@ func (n *Node) openRegistry(quotas *kafka.ClientQuotas, budget http.Descriptors,
 	store := registry.NewStore(n.stage)
 	n.schemaPort = &registryPort{server: server, store: store, port: registry.NewPort(withDirect(registry.PortOptions{
 		Routes: registry.Options{Store: store,
+			Topics:    registry.StageTopics{Stage: n.stage, Static: n.config.Values},
 			Rules:     subjects.Rules{Parser: n.schemas, BytesMax: l.Share(shares.Schemas, limit)},
 			ClusterID: n.clusterID, Version: Version()},
 		Login:       login.NewPort(listener.realm(), n.currentImage, n.audit).LogIn,

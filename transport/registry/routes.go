@@ -34,6 +34,8 @@ type Store interface {
 // Options configure the routes.
 type Options struct {
 	Store Store
+	// Topics is nil if versions are checked by their level alone.
+	Topics Topics
 	// Rules has the parser and the limit. Each request gives it a catalog.
 	Rules subjects.Rules
 	// ClusterID returns the id of the cluster, and Version is that of the program.

@@ -25,6 +25,13 @@ func (q *request) change(right Right, c *subjects.Change) (any, error) {
 	if err := q.user.Require(right, c.Subject); err != nil {
 		return nil, err
 	}
+	if c.Action == subjects.Register {
+		if hazard, err := q.findHazard(c.Subject, c.Schema); err != nil {
+			return nil, err
+		} else if hazard != nil {
+			return nil, hazard.Refusal()
+		}
+	}
 	response, err := q.routes.opts.Store.Change(q.http.Context(), c)
 	q.user.Changed(right, c, err)
 	return response, err

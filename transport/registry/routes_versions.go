@@ -221,6 +221,13 @@ func (q *request) check() (any, error) {
 		}
 	}
 	verdict, err := withRules(q, func(rules subjects.Rules) (subjects.Verdict, error) { return rules.Check(subject, *p, with) })
+	if err == nil && verdict.Compatible && (with == nil || with == q.catalog.Latest(subject)) {
+		var hazard *subjects.Hazard
+		hazard, err = q.findHazard(subject, p)
+		if hazard != nil { // the registration would fail
+			verdict = subjects.Verdict{Messages: []string{hazard.Reason()}}
+		}
+	}
 	if !q.flag("verbose") {
 		verdict.Messages = nil
 	}

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
@@ -63,6 +64,14 @@ func (c *Catalog) Config(subject string) (config Config) {
 	}
 	config.Level = cmp.Or(config.Level, "BACKWARD")
 	return config
+}
+
+// HasLevel reports whether a subject's level was set, for itself or for a scope around it.
+func (c *Catalog) HasLevel(subject string) bool {
+	return slices.ContainsFunc(scopes(subject), func(scope string) bool {
+		own := c.OwnConfig(scope)
+		return own != nil && own.Level != ""
+	})
 }
 
 func (c *Config) inherit(from *Config) {

@@ -53,7 +53,7 @@ func (r Rules) compare(c *candidate, only *catalog.Version) (Verdict, error) {
 	}
 	how := format.Comparison{Lenient: c.config.Policy == "LENIENT", Budget: format.NewBudget(format.CheckSteps)}
 	for v := range earlier {
-		if v.Deleted || c.config.Group != "" && v.Metadata.Property(c.config.Group) != c.Metadata.Property(c.config.Group) {
+		if !c.follows(v) {
 			continue
 		}
 		findings, err := r.compareWith(c, v, how)
@@ -66,6 +66,12 @@ func (r Rules) compare(c *candidate, only *catalog.Version) (Verdict, error) {
 		}
 	}
 	return verdict, nil
+}
+
+// follows reports whether a version is live, and in the candidate's compatibility group.
+func (c *candidate) follows(v *catalog.Version) bool {
+	group := c.config.Group
+	return !v.Deleted && (group == "" || v.Metadata.Property(group) == c.Metadata.Property(group))
 }
 
 func (r Rules) compareWith(c *candidate, v *catalog.Version, how format.Comparison) (findings []format.Finding, err error) {
