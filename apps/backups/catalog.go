@@ -35,6 +35,13 @@ func (c *creation) inherit(ctx context.Context) error {
 		}
 	}
 	c.objects, err = remote.ObjectSizes(ctx, c.store)
+	if err != nil {
+		return err
+	}
+	damaged, err := markedObjects(ctx, c.store)
+	for _, name := range damaged {
+		delete(c.objects, name)
+	}
 	return err
 }
 

@@ -92,6 +92,7 @@ type creation struct {
 	// missed are the partitions that have caused another round.
 	missed map[message.PartitionID]bool
 	// objects has the sizes of the store's objects at the start, if an earlier run is continued.
+	// Those that are marked as damaged are left out.
 	objects map[string]int64
 	// drafts are superseded by the next draft, or by the catalog.
 	drafts      []string

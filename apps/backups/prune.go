@@ -64,6 +64,9 @@ func Prune(ctx context.Context, store logview.Store, o PruneOptions) (Pruned, er
 		p.result.Deferred = err.Error()
 		err = nil
 	}
+	if err == nil {
+		err = p.deleteMarks()
+	}
 	return p.result, err
 }
 
@@ -161,35 +164,6 @@ func (p *pruning) spareRestored(expired []string) ([]string, error) {
 		}
 	}
 	return expired, nil
-}
-
-// checkSuccessors refuses to delete a cluster's backups by rules while its newest lacks records.
-func (p *pruning) checkSuccessors(all []Summary, expired []string) error {
-	newest, loses := map[string]string{}, map[string]bool{}
-	for _, s := range all {
-		newest[s.series()] = s.ID
-		if len(p.IDs) == 0 && slices.Contains(expired, s.ID) {
-			loses[s.series()] = true
-		}
-	}
-	for series := range loses {
-		c, err := backup.Finished.Read(p.store, newest[series])
-		if err != nil {
-			return err
-		}
-		missing, err := missingObjects(p.ctx, p.store, c.Topics)
-		if err != nil {
-			return err
-		}
-		for _, d := range lostRecords(c) {
-			missing = append(missing, d.String())
-		}
-		if len(missing) > 0 {
-			return fmt.Errorf("nothing is deleted, since the newest backup, %s, is not whole: make a new one, or name backups with --id: %s",
-				c.ID, missing[0])
-		}
-	}
-	return nil
 }
 
 // listFolder leaves out what lies deeper, such as another store.

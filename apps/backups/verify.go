@@ -24,6 +24,8 @@ type Verified struct {
 	Bytes   int64  `json:"bytes"`
 	// Damage is empty if the backup is whole.
 	Damage []Damage `json:"damage"`
+	// IsMarked is set unless the store has refused the mark of a damaged object.
+	IsMarked bool `json:"-"`
 }
 
 // Damage is a part of a backup that cannot be read.
@@ -48,17 +50,31 @@ type verifiedObject struct {
 
 // Verify checks every byte of a backup. progress gets the bytes so far and those of all objects,
 // about once a second. An error is one of the store, not of the backup.
+//
+// It marks damaged objects if it may write to the store, so that the next backup replaces them.
 func Verify(ctx context.Context, store logview.Store, c *backup.Catalog, progress func(done, all int64)) (Verified, error) {
-	store = newRetrying(ctx, store, defaultPatience)
-	objects, err := objectsOf(ctx, store, c.Topics)
+	patient := newRetrying(ctx, store, defaultPatience)
+	objects, err := objectsOf(ctx, patient, c.Topics)
 	if err != nil {
 		return Verified{}, err
 	}
+	v, err := verifyObjects(ctx, patient, c, objects, progress)
+	if err != nil {
+		return Verified{}, err
+	}
+	v.IsMarked = markDamaged(store, v.Damage) == nil
+	err = v.checkPin(patient, c)
+	return v, err
+}
+
+// verifyObjects reads some objects of a backup.
+func verifyObjects(ctx context.Context, store logview.Store, c *backup.Catalog, objects []verifiedObject,
+	progress func(done, all int64)) (Verified, error) {
 	v := Verified{ID: c.ID, Damage: append([]Damage{}, lostRecords(c)...)}
 	var mu sync.Mutex
 	all, reported := summarize(c).Bytes, time.Now()
 	var rooms [verifyWorkers][]byte
-	err = inParallel(ctx, len(objects), verifyWorkers, func(_ context.Context, worker, i int) error {
+	err := inParallel(ctx, len(objects), verifyWorkers, func(_ context.Context, worker, i int) error {
 		o := &objects[i]
 		if o.err != nil {
 			return nil
@@ -85,8 +101,7 @@ func Verify(ctx context.Context, store logview.Store, c *backup.Catalog, progres
 			v.Damage = append(v.Damage, d)
 		}
 	}
-	err = v.checkPin(store, c)
-	return v, err
+	return v, nil
 }
 
 // overtakenWarning follows a partition's name in a backup of 0.3.0, which accepted that loss.

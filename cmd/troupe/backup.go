@@ -250,8 +250,12 @@ func verifyBackup(c *cobra.Command, store objstore.Store, catalog *backup.Catalo
 		return err
 	}
 	if len(v.Damage) > 0 {
-		return fmt.Errorf("backup %s is damaged in %s: make a new one with 'troupe backup create --full'; "+
-			"an object that it shares with a tiered topic has to be put back", v.ID, text.Plural(len(v.Damage), "place"))
+		command := "troupe backup create"
+		if !v.IsMarked {
+			command += " --full"
+		}
+		return fmt.Errorf("backup %s is damaged in %s: make a new one with '%s'; an object that it shares with a "+
+			"tiered topic has to be put back", v.ID, text.Plural(len(v.Damage), "place"), command)
 	}
 	p.printf(c.OutOrStdout(), "backup %s is whole: %s, %s\n", v.ID, text.Plural(v.Objects, "object"), text.Bytes(v.Bytes))
 	for _, note := range partialNote(catalog.Selection) {
@@ -269,7 +273,8 @@ func newBackupPrune() *cobra.Command {
 		Use: "prune URL", Short: "Delete old backups, and the objects that nothing else needs", Args: cobra.ExactArgs(1),
 		Long: `Delete old backups, and the objects that no other backup and no tiered topic needs. With both --keep and --older-than, a backup
 stays if either keeps it. The newest backup of a cluster is deleted only by --id. Partial backups are counted separately from
-whole-cluster ones, and a backup that is being restored is kept. It needs no cluster, and may run during a backup.`,
+whole-cluster ones, and a backup that is being restored is kept. It needs no cluster, and may run during a backup.
+It reads the newest backup first, and deletes nothing by these rules if that is damaged.`,
 		Example: `  troupe backup prune /mnt/backups/shop --keep 7 --dry-run
   troupe backup prune /mnt/backups/shop --older-than 30d`,
 		RunE: func(c *cobra.Command, args []string) error {
