@@ -34,8 +34,8 @@
 //   - A backup and a restore warn if one of the cluster's own tiered objects is missing. Every
 //     backup fails if it has to copy damaged records, or while a tiered partition's newest object
 //     is damaged.
-//   - A new backup replaces missing objects automatically, and damaged ones with --full. Neither
-//     repairs the cluster's own tiered objects, which only verify reads.
+//   - A new backup replaces missing objects, and those that verify or prune has marked as damaged.
+//     It does not repair the cluster's own tiered objects.
 //   - Once a cluster has started with a URL as its remote.storage.url, no other cluster can write
 //     backups there. To undo that for a location without tiered data, shut the cluster down
 //     permanently and delete claims/.
@@ -62,10 +62,11 @@
 //   - The topic had ACLs, and the cluster has no authorizer or allow.everyone.if.no.acl.found would
 //     open it to everyone.
 //
-// A warning lists the schema IDs of the topic's -key and -value subjects that the registry lacks or
-// uses for other schemas. The warning about retention names the queues whose saved settings keep or
-// dead-letter unfinished jobs. Dead letters without a copy of their job can be redriven, also if
-// their topic was deleted and restored, unless the job's timestamp is later than the letter's.
+// It is also refused if the registry lacks its schema IDs, or uses them for other schemas.
+//
+// The warning about retention names the queues whose saved settings keep or dead-letter unfinished
+// jobs. Dead letters without a copy of their job can be redriven, also if their topic was deleted
+// and restored, unless the job's timestamp is later than the letter's.
 //
 // A later run continues each partition from the same backup, and is refused if nothing is left to
 // do. A damaged topic is not created or stays closed. The others are restored, and the command

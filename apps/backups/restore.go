@@ -59,7 +59,9 @@ type RestoreOptions struct {
 	AddAccess bool
 	// AllowExpiry lets retention delete old records at once, instead of after a pause.
 	AllowExpiry bool
-	DryRun      bool
+	// AllowSchemaMismatch restores single topics whose schema IDs mean something else in the cluster.
+	AllowSchemaMismatch bool
+	DryRun              bool
 	// Parallel is the number of partitions that are copied at once; 0: [DefaultParallel].
 	Parallel int
 	// Patience is how long the cluster or the store may fail a request; 0: 2 minutes.

@@ -226,27 +226,3 @@ func TestAStreamKeepsOldMessagesIfItIsAskedTo(t *testing.T) {
 		t.Errorf("the stream is %+v", info)
 	}
 }
-
-func TestASingleTopicIsComparedWithTheRegistry(t *testing.T) {
-	h := start(t, noAutoCreation)
-	register := func(schemas ...string) {
-		h.CreateTopic(message.SchemasTopic, 1, "cleanup.policy=compact")
-		for i, schema := range schemas {
-			h.Write(message.SchemasTopic, kgo.KeyStringRecord(fmt.Sprintf(`{"keytype":"SCHEMA","subject":"orders-value","version":%d}`, i+1),
-				fmt.Sprintf(`{"subject":"orders-value","version":%d,"id":%[1]d,"schema":%q}`, i+1, schema)))
-		}
-	}
-	register(`"int"`, `"long"`, `"float"`)
-	h.CreateTopic("orders", 1)
-	h.create(CreateOptions{})
-	o := RestoreOptions{Topics: map[string]string{"copy": "orders"}, DryRun: true}
-	if got := h.restore(h.store, o).Warnings; got != nil {
-		t.Errorf("the same registry gives %q", got)
-	}
-	other := startAnother(t, noAutoCreation)
-	other.store, h = h.store, other
-	register(`"int"`, `"string"`)
-	done := h.restore(h.store, o)
-	h.expectWarning(done, "that this cluster lacks (id 3)")
-	h.expectWarning(done, "other ones in this cluster (id 2)")
-}

@@ -64,6 +64,8 @@ remote.storage.url. An interrupted restore continues when the command runs again
 	c.Flags().StringSliceVar(&f.skip, "skip", nil, "skip these `parts`: groups, users, rules (ACLs), quotas, settings")
 	c.Flags().BoolVar(&f.AddAccess, "add-access", false, "restore missing users and ACLs even after an earlier run, such as one with --topic")
 	c.Flags().BoolVar(&f.AllowExpiry, "allow-expiry", false, "let retention delete old records at once, without its pause")
+	c.Flags().BoolVar(&f.AllowSchemaMismatch, "allow-schema-mismatch", false,
+		"restore topics whose schema IDs this cluster lacks, or has for other schemas")
 	c.Flags().BoolVar(&f.DryRun, "dry-run", false, "only check the restore, read the records that it would copy, and show what it would do")
 	c.Flags().IntVar(&f.Parallel, "parallel", backups.DefaultParallel(),
 		"number of partitions to copy in parallel; each uses about 20 MiB of memory")
