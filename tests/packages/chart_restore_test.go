@@ -86,7 +86,7 @@ func TestChartRestoresCluster(t *testing.T) {
 	k.createSecret("bucket", object{"AWS_ACCESS_KEY_ID": bucket.AccessKey, "AWS_SECRET_ACCESS_KEY": bucket.SecretKey})
 	l := fillAndLose(k)
 
-	k.upgrade(values("disaster"), quickly, "--set=restore.name=outage,restore.args={--parallel=1}")
+	k.upgrade(values("disaster"), quickly, "--set=restore.name=outage,restore.confirm=outage,restore.args={--parallel=1}")
 	_, lost := k.awaitMatch("troupe-0", `take\.over\.from=([\w-]+)`)
 	k.kubectl("create", "job", "early", "--from=cronjob/troupe-backup")
 	k.awaitMatch("early", "the restore outage has not started")
@@ -180,10 +180,11 @@ func TestChartRestoresTopics(t *testing.T) {
 		t.Error("the restore has restarted the node")
 	}
 	refused(t, k.helm("--reuse-values", "--set=restore.topics={orders=other}"), "change restore.name")
+	refused(t, k.helm("--reuse-values", "--set=restore.drill=true"), "as a new release")
 
 	k.operate("", "topic", "delete", "payments")
 	k.uninstall()
-	k.upgrade(single, quickly, restore)
+	k.upgrade(single, quickly, restore, "--set=restore.confirm=ticket")
 	k.awaitMatch("troupe-restore", "has already run")
 	if topics := k.operate("", "topic", "list"); strings.Contains(topics, "payments") {
 		t.Errorf("a deleted topic was restored again:\n%s", topics)
@@ -203,13 +204,47 @@ func TestChartRendersRestoreAndRecovery(t *testing.T) {
 	render := func(set string) string {
 		return output(t, offlineHelm(t, "template", "troupe", chart, values("disaster"), "--set", set))
 	}
-	if gates := strings.Count(render("restore.name=a"), "name: await-restore"); gates != 3 {
+	if gates := strings.Count(render("restore.name=a,restore.confirm=a"), "name: await-restore"); gates != 3 {
 		t.Errorf("%d pods wait for the restore, want the workers, the backup and apply", gates)
 	}
-	drill := render("restore.name=a,restore.url=s3://other/a,restore.topics={a=b},backup.enabled=false,apply.prune={*}")
-	contains(t, drill, "s3://other/a", "ServiceAccount\nmetadata:\n  name: troupe-backup", "--exclude=topic:b")
+	single := render("restore.name=a,restore.confirm=a,restore.url=s3://other/a,restore.topics={a=b}," +
+		"backup.enabled=false,apply.prune={*}")
+	contains(t, single, "s3://other/a", "ServiceAccount\nmetadata:\n  name: troupe-backup", "--exclude=topic:b")
 	if preview := render("recovery.name=a"); strings.Contains(preview, "troupe-apply") {
 		t.Error("the preview of a recovery has a job that needs the quorum")
 	}
 	render("restore=null,recovery=null") // as with --reuse-values of an earlier release
+}
+
+func TestChartKeepsADrillFromTheRealCluster(t *testing.T) {
+	long.Skip(t)
+	t.Parallel()
+	template := func(set string, args ...string) *exec.Cmd {
+		args = append([]string{"template", "troupe", chart, values("disaster"), "--set", set}, args...)
+		return offlineHelm(t, args...)
+	}
+	const drill = "restore.name=a,restore.drill=true,"
+	for set, message := range map[string]string{
+		"restore.name=a":                                            "set restore.confirm=a",
+		"restore.name=a,restore.confirm=earlier":                    "set restore.confirm=a",
+		"restore.name=a,restore.topics={a}":                         "set restore.confirm=a",
+		"restore.name=a,restore.confirm=a,apply.allowDataLoss=true": "could delete restored records",
+		"restore.drill=true":                                        "set restore.name",
+		drill + `config.remote\.storage\.take\.over\.from=x`:        "the real cluster's tier",
+	} {
+		refused(t, template(set), message)
+	}
+	output(t, template("restore.name=a,restore.topics={a}", "--is-upgrade"))
+	output(t, template("restore.name=a,restore.dryRun=true"))
+
+	objects := output(t, template(drill+"restore.confirm=a,apply.allowDataLoss=true"))
+	contains(t, objects, "remote.storage.url=s3://troupe/all/drills/a\n", "  replicas: 0\n", "- s3://troupe/all\n",
+		"ServiceAccount\nmetadata:\n  name: troupe-backup", "troupe/drill: a")
+	for _, writer := range []string{"kind: CronJob", "troupe-apply"} {
+		if strings.Contains(objects, writer) {
+			t.Errorf("a drill has %q", writer)
+		}
+	}
+	contains(t, output(t, template(drill+"tieredStorage.url=azblob://c/p/?storage_account=n")),
+		"remote.storage.url=azblob://c/p/drills/a?storage_account=n\n")
 }

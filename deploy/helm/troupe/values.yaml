@@ -139,7 +139,7 @@ apply:
   secrets: []
   # Scopes, such as `shop.*`, in which unlisted resources are deleted.
   prune: []
-  # Allow changes that delete records, such as pruning a topic or lowering its retention.
+  # Allow changes that delete records, such as pruning a topic or lowering its retention. Refused during a restore.
   allowDataLoss: false
   # Run as a Helm hook. Turn it off if other pods of the release need the topics to become ready.
   hook: true
@@ -249,6 +249,10 @@ backup:
 restore:
   # Any name, such as `after-outage`, starts a restore. Each name restores only once.
   name: ""
+  # The same name again, if this cluster replaces a lost one. It may then write to that one's backups, sinks and tier.
+  confirm: ""
+  # Restore beside the real cluster: without backups, workers and `apply`, and with a tier of its own.
+  drill: false
   # ID of the backup. Empty means the newest.
   id: ""
   # Restore only these topics, each `NAME` or `NAME=NEW`.

@@ -68,3 +68,15 @@
 {{- if not (hasPrefix (print . "-") ($.Values.recovery.confirm | default "")) }}true{{ end }}
 {{- end }}
 {{- end }}
+
+{{/* The name of the restore if the release is a drill, which must not write where the real cluster does. */}}
+{{- define "troupe.drill" -}}
+{{- if (.Values.restore).drill }}{{ .Values.restore.name }}{{ end }}
+{{- end }}
+
+{{/* A drill has its own store, below the real one. */}}
+{{- define "troupe.tierURL" -}}
+{{- $url := .Values.tieredStorage.url }}{{ $place := splitList "?" $url | first }}
+{{- with include "troupe.drill" . }}{{ trimSuffix "/" $place }}/drills/{{ . }}{{ trimPrefix $place $url }}
+{{- else }}{{ $url }}{{ end }}
+{{- end }}

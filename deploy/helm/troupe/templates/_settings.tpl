@@ -28,7 +28,7 @@ cluster.tls.authority: /etc/troupe/tls/ca.crt
 listener.name.external.ssl.keystore.location: /etc/troupe/external-tls
 {{- end }}
 {{- if .Values.tieredStorage.enabled }}
-{{- range $name, $value := pick .Values.tieredStorage "url" "endpoint" "region" }}
+{{- range $name, $value := set (pick .Values.tieredStorage "endpoint" "region") "url" (include "troupe.tierURL" .) }}
 {{ if $value }}remote.storage.{{ $name }}: {{ quote $value }}{{ end }}
 {{- end }}
 {{- end }}

@@ -2,7 +2,10 @@
 {{- range $section, $content := pick $apply "topics" "queues" "groups" "users" "acls" "quotas" "registry" "schemas" "connectors" }}
 {{- if $content }}{{ $_ := set $sections $section $content }}{{ end }}
 {{- end }}
-{{- if and (or $sections $apply.files) (not (include "troupe.isPreview" .)) }}
+{{- if and (or $sections $apply.files) (not (include "troupe.isPreview" .)) (not (include "troupe.drill" .)) }}
+{{- if and (.Values.restore).name (or $apply.allowDataLoss (has "--yes" ($apply.args | default list))) }}
+{{- fail "apply.allowDataLoss could delete restored records: turn it off, or remove restore once it has finished" }}
+{{- end }}
 {{- $logins := include "troupe.logins" . | fromJson }}
 {{- $managed := include "troupe.ownUsers" . | splitList "," }}
 {{- range .Values.auth.users }}{{ $managed = append $managed .name }}{{ end }}

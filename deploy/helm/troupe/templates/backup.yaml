@@ -27,7 +27,7 @@
     {{- end }}
 {{- end }}
 
-{{- if .Values.backup.enabled }}
+{{- if and .Values.backup.enabled (not (include "troupe.drill" .)) }}
 {{- $backup := .Values.backup }}
 {{ include "troupe.account" (list . "-backup" "backup" $backup.serviceAccountAnnotations "") }}
 ---

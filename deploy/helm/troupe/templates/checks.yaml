@@ -61,6 +61,9 @@
 {{- end }}
 
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "troupe.name" .) }}
+{{- if ne (dig "spec" "template" "metadata" "annotations" "troupe/drill" "" .) (include "troupe.drill" $) }}
+{{- fail "restore.drill and a drill's restore.name cannot change: install each drill as a new release, and uninstall it" }}
+{{- end }}
 {{- $before := dig "spec" "template" "metadata" "annotations" "troupe/security" "" . }}
 {{- if and (ne $before (include "troupe.protocol" $)) (gt (dig "status" "readyReplicas" 0 . | int) 1) (not $v.rollout.allowFullRestart) }}
 {{- fail "switching TLS or SASL restarts all nodes together, and clients need new settings: confirm with rollout.allowFullRestart=true" }}

@@ -13,7 +13,7 @@ apiVersion: apps/v1
 kind: Deployment
 {{ include "troupe.metadata" (list . "-connect" "connect") }}
 spec:
-  replicas: {{ $connect.replicas }}
+  replicas: {{ if include "troupe.drill" . }}0{{ else }}{{ $connect.replicas }}{{ end }}
   selector:
     matchLabels: {{- include "troupe.selector" $worker | nindent 6 }}
   template:

@@ -2,6 +2,7 @@
 {{- $logins := include "troupe.logins" . | fromJson }}{{ $host := print "$(POD)." (include "troupe.nodesDomain" .) -}}
 {{- $fixed := dict "troupe/config" (include "troupe.properties" . | sha256sum) "troupe/security" (include "troupe.protocol" .) -}}
 {{- if $logins.hasLogins }}{{ $_ := set $fixed "troupe/private-listener" (ternary "required" "optional" $logins.isClosed) }}{{ end -}}
+{{- with include "troupe.drill" . }}{{ $_ := set $fixed "troupe/drill" . }}{{ end -}}
 {{- $own := set (pick .Values "podAnnotations" "serviceAccountAnnotations" "env") "fixedAnnotations" $fixed -}}
 {{- if .Values.tieredStorage.enabled }}{{ $_ := merge $own .Values.tieredStorage }}{{ end -}}
 apiVersion: v1

@@ -46,19 +46,32 @@ spec:
 {{- end }}
 
 {{- $restore := .Values.restore | default dict }}{{ $backup := .Values.backup }}
-{{- if and (not $restore.name) (or $restore.id $restore.topics $restore.url $restore.dryRun) }}
+{{- if and (not $restore.name) (or $restore.id $restore.topics $restore.url $restore.dryRun $restore.drill) }}
 {{- fail "nothing would be restored: set restore.name, or remove all of restore" }}
 {{- end }}
 {{- if $restore.name }}
 {{- if not (or $restore.url $backup.url $backup.existingClaim) }}
 {{- fail "restore.name needs backup.url, backup.existingClaim or restore.url" }}
 {{- end }}
+{{- /* The values of a lost cluster and those of a running one look the same, so the user has to say which they are. */}}
+{{- $isNewCluster := or (not $restore.topics) .Release.IsInstall }}
+{{- $writesOutside := or $backup.enabled .Values.connect.enabled .Values.tieredStorage.enabled }}
+{{- $isDecided := or $restore.drill $restore.dryRun (eq ($restore.confirm | default "") $restore.name) }}
+{{- if and $isNewCluster $writesOutside (not $isDecided) }}
+{{- fail (print "this cluster would write to the backups, sinks and tier in its values: if no other cluster uses them, "
+  "set restore.confirm=" $restore.name ", and otherwise restore.drill=true") }}
+{{- end }}
+{{- range $setting := list "remote.storage.url" "remote.storage.take.over.from" }}
+{{- if and $restore.drill (get ($.Values.config | default dict) $setting) }}
+{{- fail (printf "a drill must not use the real cluster's tier: remove %s from config" $setting) }}
+{{- end }}
+{{- end }}
 {{- $progress := lookup "v1" "ConfigMap" .Release.Namespace (print (include "troupe.name" .) "-recovery") }}
 {{- $finished := (dig "data" (print "restore." $restore.name) "{}" $progress | fromJson).request }}
 {{- if and $finished (ne $finished (include "troupe.restoreRequest" .)) }}
 {{- fail (printf "the restore %s has already run, with another backup or other topics: change restore.name" $restore.name) }}
 {{- end }}
-{{- if not $backup.enabled }}
+{{- if or $restore.drill (not $backup.enabled) }}
 {{ include "troupe.account" (list . "-backup" "backup" $backup.serviceAccountAnnotations "") }}
 ---
 {{- end }}
