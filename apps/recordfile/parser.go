@@ -40,6 +40,8 @@ type Parser struct {
 	// Cluster is the target's ID. Records that name another one must not have undecoded schema IDs.
 	// If it is empty, they may.
 	Cluster string
+	// NeedsOrigin applies that rule also to records that name no cluster.
+	NeedsOrigin bool
 
 	fingerprints Fingerprints
 }

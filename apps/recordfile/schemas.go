@@ -46,15 +46,27 @@ func (p *Parser) parsePart(ctx context.Context, f fields, name string, chosen *r
 	return data, err
 }
 
-// undecodedPart refuses bytes with a schema ID from another cluster, where it can mean anything.
+// plausibleIDMax separates schema IDs from other binary data in the files of other tools, which
+// name no cluster. A GUID depends on its schema alone, so it cannot mean another one.
+const plausibleIDMax = 1 << 22
+
+// undecodedPart refuses bytes with a schema ID that may be another cluster's, where it can mean
+// anything.
 func (p *Parser) undecodedPart(f fields, name string, r *kgo.Record) ([]byte, error) {
 	data, err := f.content(name)
-	isForeign := p.Cluster != "" && f.has("cluster") && string(f["cluster"]) != strconv.Quote(p.Cluster)
-	if id, ok := (rest.Part{IsKey: name == "key", Data: data, Headers: r.Headers}).LikelySchemaID(); ok && isForeign {
-		return nil, fmt.Errorf("it seems to have schema %s of another cluster: save the records with --registry, "+
-			"or add --raw if the ID means the same here", rest.Name(id))
+	id, hasID := rest.Part{IsKey: name == "key", Data: data, Headers: r.Headers}.LikelySchemaID()
+	if !hasID || p.Cluster == "" || string(f["cluster"]) == strconv.Quote(p.Cluster) {
+		return data, err
 	}
-	return data, err
+	origin := "another cluster"
+	if !f.has("cluster") {
+		if !p.NeedsOrigin || id.IsGUID || id.ID > plausibleIDMax {
+			return data, err
+		}
+		origin = "an unknown cluster"
+	}
+	return nil, fmt.Errorf("it seems to have schema %s of %s: save the records with --registry, "+
+		"or add --raw if the ID means the same here", rest.Name(id), origin)
 }
 
 // encodeChosen also takes JSON within a string, which is how most tools print a decoded record.

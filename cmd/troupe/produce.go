@@ -79,7 +79,7 @@ or kafbat export them. They keep their keys, headers, timestamps and schemas. Se
 	f.BoolVar(&p.importer.KeepPartitions, "keep-partitions", false, "with --json, write each record to the partition that it names")
 	f.BoolVar(&p.importer.AnyOrder, "any-order", false, "with --json, keep the file's order even if it may put a key's older record last")
 	f.BoolVar(&p.importer.OrderByTime, "order-by-time", false, "with --json, sort each partition by offset, and merge them by timestamp")
-	f.BoolVar(&p.raw, "raw", false, "with --json, accept undecoded schema IDs from another cluster")
+	f.BoolVar(&p.raw, "raw", false, "with --json, accept undecoded schema IDs from another or an unknown cluster")
 	f.StringVar(&p.importer.Partitioner, "partitioner", "", "place keys with "+partitioner.Names)
 	f.IntVar(&p.skip, "skip", 0, "leave out the first `N` records, to continue after an error")
 	f.BoolVar(&p.dryRun, "dry-run", false, "check the input, and write nothing")

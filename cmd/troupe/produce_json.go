@@ -46,7 +46,7 @@ func (s *recordSender) importJSON(ctx context.Context, in io.Reader, files []str
 		return err
 	}
 	im.Parser = recordfile.Parser{Topic: p.encoder.registry.qualify(s.topic), Registry: p.encoder.registry.open,
-		Key: p.encoder.key.encoder, Value: p.encoder.value.encoder}
+		Key: p.encoder.key.encoder, Value: p.encoder.value.encoder, NeedsOrigin: true}
 	if !p.raw {
 		im.Parser.Cluster = cluster.Cluster
 	}

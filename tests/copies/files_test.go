@@ -94,6 +94,10 @@ func TestAnImportRefusesUndecodedSchemaIDsOfAnotherCluster(t *testing.T) {
 	c.run(line)
 	other.refused(line, "schema 1 of another cluster", "Records sent before it: 0.")
 	other.run(line + " --raw")
+	unnamed := "produce b --json " + c.file("unnamed", `{"value_base64":"AAAAAAEC"}`)
+	other.refused(unnamed, "schema 1 of an unknown cluster", "--raw")
+	other.run(unnamed + " --raw")
+	other.run("produce b --json " + c.file("binary", `{"value_base64":"AH8AAAEC"}`))
 }
 
 func TestConsumeFindsRecords(t *testing.T) {
@@ -133,9 +137,9 @@ func TestARefusedImportHasWrittenExactlyTheEarlierRecords(t *testing.T) {
 		for i := range 300 {
 			lines = append(lines, fmt.Sprintf(`{"key":"%03d",%s}`, i, test.good))
 		}
-		mended := "produce --json " + topic + " " + c.file("mended", strings.Join(lines, "\n"))
+		mended := "produce --json --raw " + topic + " " + c.file("mended", strings.Join(lines, "\n"))
 		lines[100] = `{"key":"100",` + test.bad + "}"
-		line := "produce --json " + topic + " " + c.file("saved", strings.Join(lines, "\n"))
+		line := "produce --json --raw " + topic + " " + c.file("saved", strings.Join(lines, "\n"))
 		if test.isForeseen {
 			c.refused(line+" --dry-run", "line 101 of")
 		}

@@ -72,6 +72,15 @@ func (c cluster) fill(topic string, random *rand.Rand, options ...kgo.Opt) (comm
 	return committed
 }
 
+// rawFlag returns --raw for the import of kcat's dump. That names no cluster, and arbitrary bytes
+// can look like a schema ID.
+func rawFlag(topic string) string {
+	if strings.Contains(topic, "-kcat") {
+		return " --raw"
+	}
+	return ""
+}
+
 func TestArbitraryRecordsSurviveAFile(t *testing.T) {
 	t.Parallel()
 	c, source := startOrKafka(t)
@@ -81,9 +90,9 @@ func TestArbitraryRecordsSurviveAFile(t *testing.T) {
 		source + "-kcat": c.dump(source),
 	} {
 		c.run("topic create -p 5 -c retention.ms=-1 " + topic + " " + topic + "-hashed")
-		c.run("produce --json --keep-partitions " + topic + " " + c.file("saved", saved))
+		c.run("produce --json --keep-partitions " + topic + " " + c.file("saved", saved) + rawFlag(topic))
 		c.wantRecords(topic, want, byPartition)
-		c.run("produce --json " + topic + "-hashed " + c.file("saved", saved))
+		c.run("produce --json " + topic + "-hashed " + c.file("saved", saved) + rawFlag(topic))
 		c.wantRecords(topic+"-hashed", want, byKey)
 	}
 }
@@ -171,7 +180,7 @@ func TestArbitraryRecordsKeepTheirPartitionsOnEachWay(t *testing.T) {
 				for i, flags := range []string{"", " --order-by-time"} {
 					topic := fmt.Sprint(source, "-", way, i)
 					c.run("topic create -p 3 -c retention.ms=-1 " + topic)
-					c.run("produce --json " + topic + " " + c.file("saved", saved) + flags)
+					c.run("produce --json " + topic + " " + c.file("saved", saved) + flags + rawFlag(topic))
 					c.wantRecords(topic, want, byPartition)
 				}
 			}
