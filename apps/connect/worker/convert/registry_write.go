@@ -189,6 +189,9 @@ func (c *registryConverter) register(ctx context.Context, subject, text string) 
 	if c.config.Bool("normalize.schemas") {
 		ctx = sr.WithParams(ctx, sr.Normalize)
 	}
+	// The source has changed already, so only the subject's level may stop its records. Other
+	// registries ignore this parameter.
+	ctx = sr.WithParams(ctx, sr.RawParams(url.Values{"safeguards": {"false"}}))
 	var response struct{ ID int32 }
 	path := "/subjects/" + url.PathEscape(subject)
 	err := c.client.Explain(c.client.API.Do(ctx, http.MethodPost, path, request, &response))
