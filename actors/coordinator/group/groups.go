@@ -92,6 +92,7 @@ type Groups struct {
 	changed []*Group
 	// heldCount is the number of held heartbeats of all groups.
 	heldCount int
+	recent    recentTopics
 }
 
 // New returns a state machine without groups.

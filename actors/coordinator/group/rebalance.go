@@ -175,6 +175,7 @@ func (g *Groups) storeAssignment(now time.Time, o *Group, assignments []message.
 	o.setState(stable, now)
 	g.addRecord(r)
 	g.noteAssignedTopics(o)
+	g.startRecent(now, o)
 	for _, m := range o.members {
 		if m.syncCaller != 0 {
 			g.reply(m.syncCaller, o.syncResponse(m))

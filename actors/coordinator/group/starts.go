@@ -157,6 +157,11 @@ func (g *Groups) TopicsCreated(now time.Time, names []string) Effects {
 	if !g.keepsStarts() {
 		return Effects{}
 	}
+	for _, name := range names {
+		if t := g.image.Topic(name); t.IsNew() && len(g.byName) > 0 {
+			g.recent.add(now, t.ID)
+		}
+	}
 	for _, o := range g.sorted() {
 		for _, name := range names {
 			if t := g.image.Topic(name); t.IsNew() && (o.awaits(name) || o.hasReadFormer(g.image, name)) {
