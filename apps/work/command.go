@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -37,7 +38,8 @@ type Command struct {
 	// running has the *os.Process for each process ID.
 	running sync.Map
 	// starting is held for reading until a new process is in running.
-	starting sync.RWMutex
+	starting   sync.RWMutex
+	untethered sync.Once
 }
 
 // NewCommand checks that the program exists. Several runs write to the outputs at once.
@@ -56,6 +58,9 @@ func NewCommand(args []string, stdout, stderr io.Writer) (*Command, error) {
 	}
 	return c, err
 }
+
+// CanEndJobs implements Runner.
+func (*Command) CanEndJobs() bool { return true }
 
 // Check implements Runner. A deploy can remove the program for a moment.
 func (c *Command) Check(context.Context) error {
@@ -79,21 +84,31 @@ func (c *Command) Run(ctx context.Context, job Job) error {
 	cmd.Stdin = input
 	cmd.Stdout = c.stdout
 	cmd.Stderr = stderr
-	cmd.Env = os.Environ()
+	cmd.Env = slices.DeleteFunc(os.Environ(), isSecret)
 	for name, value := range job.fields() {
 		cmd.Env = append(cmd.Env, "JOB_"+strings.ToUpper(name)+"="+value)
 	}
 	cmd.Cancel = func() error { return signalGroup(cmd.Process, syscall.SIGTERM) }
 	cmd.WaitDelay = killDelay
+	tether, err := newTether(cmd)
+	if err != nil {
+		return c.notStarted(ctx, err)
+	}
+	defer tether.release()
 	if err := c.start(cmd); err != nil {
 		return cmp.Or(context.Cause(ctx), c.notStarted(ctx, err))
 	}
 	defer c.running.CompareAndDelete(cmd.Process.Pid, cmd.Process)
-	switch err := cmd.Wait(); {
-	case err == nil, errors.Is(err, exec.ErrWaitDelay): // a process in the background has the output
+	if err := tether.arm(cmd.Process); err != nil {
+		c.untethered.Do(func() { slog.Warn("commands will outlive a killed worker on this system", "err", err) })
+	}
+	err = cmd.Wait()
+	if err == nil || errors.Is(err, exec.ErrWaitDelay) { // a process in the background has the output
 		return nil
+	}
+	_ = signalGroup(cmd.Process, syscall.SIGKILL) // the retry must run alone; the group may be empty
+	switch {
 	case ctx.Err() != nil:
-		_ = signalGroup(cmd.Process, syscall.SIGKILL) // the group may be empty
 		return failure(context.Cause(ctx), stderr.last)
 	case cmd.ProcessState.ExitCode() == rejectCode:
 		return sdk.Final(failure(err, stderr.last))
@@ -102,6 +117,13 @@ func (c *Command) Run(ctx context.Context, job Job) error {
 	default:
 		return failure(err, stderr.last)
 	}
+}
+
+// isSecret reports whether a variable has one of Troupe's secrets, such as the worker's password.
+func isSecret(variable string) bool {
+	name, _, _ := strings.Cut(strings.ToUpper(variable), "=")
+	hasSecret := strings.HasSuffix(name, "_PASSWORD") || strings.HasSuffix(name, "_SECRET")
+	return hasSecret && strings.HasPrefix(name, "TROUPE_")
 }
 
 func (c *Command) start(cmd *exec.Cmd) error {

@@ -74,6 +74,9 @@ func NewService(address, health string, headers []string, parallel int) (s *Serv
 
 func isHTTP(u *url.URL) bool { return (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" }
 
+// CanEndJobs implements Runner. A service may go on with a job whose connection has closed.
+func (*Service) CanEndJobs() bool { return false }
+
 // Check implements Runner.
 func (s *Service) Check(ctx context.Context) error {
 	dial, port := s.transport.DialContext, "80"

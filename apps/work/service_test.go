@@ -26,6 +26,18 @@ func TestStatusesAboutLoad(t *testing.T) {
 	}
 }
 
+func TestOnlyAJobThatHasEndedIsRetriedAfterItsTimeout(t *testing.T) {
+	for _, c := range []struct {
+		timeout, want time.Duration
+		canEnd        bool
+	}{{time.Second, time.Second, true}, {time.Second, 61 * time.Second, false}, {time.Hour, 2 * time.Hour, false}} {
+		limit, cause := timeLimit(c.timeout, c.canEnd)
+		if isRetried := resultOf(cause, false, false) == resultFailed; limit != c.want || isRetried != c.canEnd {
+			t.Errorf("%+v: %v, %v", c, limit, cause)
+		}
+	}
+}
+
 func TestLongJSONInAHeaderFitsNodesLimit(t *testing.T) {
 	value := strings.Repeat(`{"a":"b","c":[1,2],"d":{"e":"f"}},`, 300) + " %&=+;#\xffü"
 	var job Job

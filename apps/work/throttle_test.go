@@ -17,6 +17,7 @@ import (
 type runnerFunc func(number int64) error
 
 func (f runnerFunc) Run(_ context.Context, job Job) error { return f(job.Offset) }
+func (runnerFunc) CanEndJobs() bool                       { return true }
 func (runnerFunc) Check(context.Context) error            { return nil }
 
 func unavailable(retryAfter time.Duration) error {

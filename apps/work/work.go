@@ -27,6 +27,8 @@ type Runner interface {
 	Run(ctx context.Context, job Job) error
 	// Check returns why no job can run now.
 	Check(ctx context.Context) error
+	// CanEndJobs reports whether a job has ended when Run returns for the end of its context.
+	CanEndJobs() bool
 }
 
 var (
@@ -241,12 +243,26 @@ func (w *Worker) runInTime(ctx context.Context, job Job) error {
 	if err := job.checkSize(); err != nil {
 		return err
 	}
-	if limit := w.Queue.Timeout; limit > 0 {
+	if w.Queue.Timeout > 0 {
+		limit, cause := timeLimit(w.Queue.Timeout, w.Runner.CanEndJobs())
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, limit, fmt.Errorf("the job ran for longer than %v", limit))
+		ctx, cancel = context.WithTimeoutCause(ctx, limit, cause)
 		defer cancel()
 	}
 	return w.Runner.Run(ctx, job)
+}
+
+// overtimeMin is the least time for which a worker awaits a response after the timeout.
+const overtimeMin = time.Minute
+
+// timeLimit returns how long a job may run, and its error after that. A job that cannot be ended
+// must not be retried while it may run. So it keeps its lock for longer, and is then rejected.
+func timeLimit(timeout time.Duration, canEnd bool) (time.Duration, error) {
+	if canEnd {
+		return timeout, fmt.Errorf("the job ran for longer than %v", timeout)
+	}
+	limit := timeout + min(max(timeout, overtimeMin), math.MaxInt64-timeout)
+	return limit, sdk.Final(fmt.Errorf("the service has not responded within %v, and may still run the job", limit))
 }
 
 func (w *Worker) leaveIfUnavailable(m membership) {

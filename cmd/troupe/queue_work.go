@@ -56,7 +56,8 @@ output, and the command's own output goes to the standard error.`,
 	f.StringArrayVarP(&s.headers, "header", "H", nil, "an HTTP `header` as 'Name: value', or @FILE; may be repeated")
 	f.StringVar(&s.topic, "topic", "", "the topic with the jobs, if the queue has several or none yet")
 	f.IntVar(&s.parallel, "parallel", 0, "how many jobs run at a time (default 1 for a command, 16 for --url)")
-	f.Var(when.Flag(&s.timeout, 30*time.Minute), "job-timeout", "fail a job that runs for longer; 0 is no limit")
+	f.Var(when.Flag(&s.timeout, 30*time.Minute), "job-timeout",
+		"end a command that runs for longer; a service gets as long again, at least 1m; 0 is no limit")
 	f.Var(when.Flag(&s.grace, 20*time.Second), "grace", "how long running jobs may go on after SIGTERM")
 	return c
 }

@@ -5,11 +5,15 @@ package work
 import (
 	"fmt"
 	"os"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe-broker/troupe/tests/wait"
 )
 
 func TestExitCodeDecides(t *testing.T) {
@@ -79,14 +83,22 @@ func TestEndOfGraceIsNoFailureButATimeoutIs(t *testing.T) {
 	q.awaitEnd(map[string]string{"slow": "ran for longer than 200ms"})
 }
 
-func TestKilledWorkerLeavesTheInputWhole(t *testing.T) {
+func TestKilledWorkerEndsItsCommands(t *testing.T) {
 	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux ends them")
+	}
 	q := newQueue(t)
-	q.sendValues(strings.Repeat("x", 500_000))
-	worker := q.work("--", "sh", "-c", `echo begun >runs; sleep 1; wc -c >>runs`)
+	q.sendValues("job")
+	worker := q.work("--", "sh", "-c", `sleep 300 & echo "$$ $! begun" >runs; wait`)
 	q.awaitText("runs", "begun")
 	q.must(worker.Process.Signal(syscall.SIGKILL))
-	q.awaitText("runs", "500000")
+	for _, pid := range strings.Fields(q.read("runs"))[:2] {
+		wait.Until(t, time.Minute, "the end of process "+pid, func() bool {
+			state, err := os.ReadFile("/proc/" + pid + "/stat")
+			return err != nil || strings.Contains(string(state), ") Z")
+		})
+	}
 }
 
 func TestMistakesCostNoJob(t *testing.T) {

@@ -34,6 +34,21 @@ func (q *queue) serve(handle func(w http.ResponseWriter, r *http.Request, body s
 	return s.URL
 }
 
+func TestLateResponseDecides(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, quickRetries...)
+	q.sendValues("slow")
+	var calls atomic.Int32
+	q.work("--job-timeout", "100ms", "--url", q.serve(func(http.ResponseWriter, *http.Request, string) {
+		calls.Add(1)
+		time.Sleep(2 * time.Second)
+	}))
+	q.awaitEnd(nil)
+	if calls.Load() != 1 {
+		t.Errorf("the job has run %d times", calls.Load())
+	}
+}
+
 func TestStatusDecides(t *testing.T) {
 	t.Parallel()
 	q := newQueue(t, quickRetries...)
