@@ -62,7 +62,7 @@ func (s *scheduler) dispatch(p *partition, f *kgo.FetchPartition) {
 			"topic", p.Topic, "partition", p.Partition, "from", p.next, "to", f.LogStartOffset)
 	}
 	p.end = f.HighWatermark
-	p.add(f.Records)
+	p.add(f.Records, s.log.group, s.spanBits)
 	s.list(p)
 }
 

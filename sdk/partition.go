@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/deadletter"
 	"github.com/troupe-broker/troupe/internal/client/link"
 )
 
@@ -59,14 +60,19 @@ const (
 	laneRoom = 16
 )
 
-// add queues fetched records, except for those that the checkpoint has as handled.
-func (p *partition) add(records []*kgo.Record) {
+// add queues fetched records, except for those that the checkpoint has as handled, and those that
+// were redriven for another group.
+func (p *partition) add(records []*kgo.Record, group string, bits int) {
 	entries := make([]entry, 0, len(records))
 	handledEnd := p.done.end()
 	for _, r := range records {
 		e := entry{r, p.next, link.SizeOf(r)}
 		p.next = r.Offset + 1
 		if r.Offset < handledEnd && p.skip(&e) {
+			continue
+		}
+		if deadletter.IsForOtherGroup(r, group) {
+			p.passOver(&e, bits)
 			continue
 		}
 		entries = append(entries, e)
@@ -88,13 +94,26 @@ func (p *partition) skip(e *entry) bool {
 	if !p.done.has(e.record.Offset) {
 		return false
 	}
-	// Compaction may have removed the records before it that were not handled.
+	p.markSkipped(e) // compaction may have removed the records before it that were not handled
+	return true
+}
+
+// passOver counts a record as handled. If a commit has no room for that, the next record's span
+// includes it.
+func (p *partition) passOver(e *entry, bits int) {
+	if p.isOldest(e) || p.room(bits) > laneRoom {
+		p.markSkipped(e)
+	} else {
+		p.next = e.from
+	}
+}
+
+func (p *partition) markSkipped(e *entry) {
 	p.done.add(e.span())
 	if p.stored.known() {
 		p.stored.add(e.span())
 	}
 	p.changes++
-	return true
 }
 
 // room returns how many more records may begin ahead of the oldest, so that any outcome of the

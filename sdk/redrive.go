@@ -38,6 +38,9 @@ type RedriveOptions struct {
 	IgnoreBadTimes bool
 	// ReplaceNewer returns a letter to a compacted topic even if its key has a newer value there.
 	ReplaceNewer bool
+	// RepeatForOthers returns letters to a topic that other groups read. Otherwise the redrive ends
+	// with ErrOtherGroups, unless the broker keeps the records from all of these.
+	RepeatForOthers bool
 	// IncludeRestored returns the letters of a dead-letter topic that was restored from a backup
 	// without their own topic. Otherwise they get an Err, since they may have been returned before.
 	IncludeRestored bool
@@ -72,7 +75,8 @@ type Letter struct {
 	Time      time.Time
 	// HandlerError is the last error of a queue's handler, or the message of a Java exception.
 	HandlerError string
-	// Addressed is set if other share groups skip the returned job. Consumer groups still get it.
+	// Addressed is set if other share groups skip the returned record. So do the consumer groups of
+	// this package and Troupe's sink connectors, but not those of other clients.
 	Addressed bool
 	// Repeated is set if another letter stands for the same record.
 	Repeated bool
@@ -86,8 +90,8 @@ type Letter struct {
 }
 
 // Redrive returns the dead letters of a group to the partitions that they came from, as new records
-// without the dead letters' headers. Other groups of these topics get the records again too, but
-// see [Letter.Addressed]. It ends with the letters that existed at its start, and returns how many
+// without the dead letters' headers. It stops if other groups could get the records again: see
+// [ErrOtherGroups]. It ends with the letters that existed at its start, and returns how many
 // it has written.
 //
 // No letter is returned twice: its transactions keep its place as the offsets of the group
@@ -146,10 +150,13 @@ type redrive struct {
 	// their max.message.bytes.
 	partitions map[string]int
 	limits     sync.Map
-	compacted  map[string]bool
-	returned   int
-	// addresses is set if jobs can return to their share group alone.
-	addresses bool
+	// compacted lacks the topics whose settings the user may not read.
+	compacted map[string]bool
+	returned  int
+	// brokerSkips is set if the brokers keep addressed records from other share groups.
+	brokerSkips bool
+	// others has the other groups of each topic; nil until they are needed.
+	others map[string][]otherGroup
 	// producerIDs identifies the records that the call has written.
 	producerIDs map[int64]bool
 	// failed and followed belong to the present round.

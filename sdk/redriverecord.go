@@ -133,12 +133,13 @@ func (r *redrive) learnTopic(ctx context.Context, topic string) (int, error) {
 			"so its records return even if their keys have newer values", topic)
 	} else if err != nil {
 		return 0, fmt.Errorf("%s: %w", topic, err)
+	} else {
+		r.compacted[topic] = strings.Contains(settings["cleanup.policy"], "compact")
 	}
-	r.compacted[topic] = strings.Contains(settings["cleanup.policy"], "compact")
 	if limit, err := strconv.ParseInt(settings[name], 10, 32); err == nil {
 		r.limits.Store(topic, int32(limit))
 	}
-	return partitions, nil
+	return partitions, r.checkOthers(ctx, topic)
 }
 
 // batchLimit returns the size of the largest batch for a topic. A letter can be larger than the

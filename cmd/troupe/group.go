@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/client/declare"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
@@ -123,7 +122,14 @@ func newGroupDelete() *cobra.Command {
 					return err
 				}
 			}
-			declare.NoteDeletion(c.Context(), client, names...)
+			isForgotten := map[string]bool{}
+			for _, name := range names {
+				hadProgress, err := forgetRedrive(c, a, name, force)
+				if err != nil {
+					return fmt.Errorf("%s: %w", name, err)
+				}
+				isForgotten[name] = hadProgress
+			}
 			deleted, err := a.DeleteGroups(c.Context(), names...)
 			if err != nil {
 				return err
@@ -132,6 +138,9 @@ func newGroupDelete() *cobra.Command {
 				r, ok := deleted[name]
 				if !ok {
 					return errors.New("the broker has not answered for it")
+				}
+				if isForgotten[name] && errors.Is(r.Err, kerr.GroupIDNotFound) {
+					return nil
 				}
 				return explainGroupError(fault.WithBrokerMessage(r.Err, r.ErrMessage))
 			})

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -27,7 +28,8 @@ type redriveFlags struct {
 const redriveHelp = `Only dead letters that exist when the command starts are redriven. None is redriven twice, even after an interruption: the offsets
 of the group GROUP.redrive track the progress. Records that a filter excludes remain for a later run. Nothing is deleted from the
 dead-letter topic. A record with several dead letters returns once. In a compacted topic, a dead letter is skipped for
-good if its key has a newer value, unless --replace-newer is given.
+good if its key has a newer value, unless --replace-newer is given. The command stops if other groups read a topic and
+could get its records again, unless --repeat-for-others is given.
 
 A time is a timestamp like 2026-11-20T12:00:00Z, or how long ago, like 1h30m.`
 
@@ -36,7 +38,7 @@ func newGroupRedrive() *cobra.Command {
 	return s.command(&cobra.Command{
 		Short: "Send a group's dead letters back to their original topics",
 		Long: `Return the dead letters of the Go client, Spring, Kafka Streams or Kafka Connect to the partitions that they
-came from, as new records. The group can keep running. Other groups of these topics receive the records again too.
+came from, as new records. The group can keep running.
 
 ` + redriveHelp,
 		Example: `  troupe group redrive billing --dry-run
@@ -79,6 +81,8 @@ func (s *redriveFlags) command(c *cobra.Command, usual string) *cobra.Command {
 	f.StringVar(&s.since, "since", "", "only dead letters from this `time` on")
 	f.StringVar(&s.until, "until", "", "only dead letters before this `time`")
 	f.BoolVar(&s.options.ReplaceNewer, "replace-newer", false, "in a compacted topic, return records whose keys have newer values too")
+	f.BoolVar(&s.options.RepeatForOthers, "repeat-for-others", false,
+		"go on although other groups could get the records again")
 	f.BoolVar(&s.options.IncludeRestored, "include-restored", false,
 		"also return dead letters that were restored without their own topic")
 	f.BoolVar(&s.options.DryRun, "dry-run", false, "show what would be redriven, without writing anything")
@@ -110,6 +114,9 @@ func (s *redriveFlags) run(c *cobra.Command, address, group string) error {
 	_, err = client.Redrive(c.Context(), group, s.options)
 	if errors.Is(err, sdk.ErrFenced) {
 		err = fmt.Errorf("another redrive of %s has begun, and returns the other letters", group)
+	}
+	if errors.Is(err, sdk.ErrOtherGroups) {
+		err = fmt.Errorf("%w: add --repeat-for-others if that does no harm", err)
 	}
 	if err != nil && result.Letters+result.Superseded == 0 {
 		return err
@@ -241,4 +248,18 @@ func protectRedrive(c *cobra.Command, a *kadm.Client, group string, force bool) 
 		return fmt.Errorf("%w: add --force if you want that", err)
 	}
 	return nil
+}
+
+// forgetRedrive deletes the offsets of a redrive's group, with which a broker refuses to delete
+// it. It reports whether it has done so. The group may end with its offsets.
+func forgetRedrive(c *cobra.Command, a *kadm.Client, group string, force bool) (bool, error) {
+	if !force || deadletter.ProtectProgress(c.Context(), a, group) == nil {
+		return false, nil
+	}
+	committed, err := a.FetchOffsets(c.Context(), group)
+	if err != nil {
+		return false, err
+	}
+	deleted, err := a.DeleteOffsets(c.Context(), group, committed.Partitions())
+	return true, cmp.Or(err, deleted.Error())
 }

@@ -11,8 +11,8 @@ const (
 	DeliverAtHeader = "troupe-deliver-at"
 	// TTLHeader has the milliseconds after the record's timestamp at which it expires.
 	TTLHeader = "troupe-ttl-ms"
-	// RedrivenForHeader has TOPIC/GROUP in a job that a redrive has returned. Other share groups skip
-	// the job. It counts only in that topic and in a transaction, because programs copy headers.
+	// RedrivenForHeader has TOPIC/GROUP in a record that a redrive has returned. Other groups skip
+	// it. It counts only in that topic and in a transaction, because programs copy headers.
 	RedrivenForHeader = "troupe-redriven-for"
 )
 

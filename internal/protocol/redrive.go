@@ -11,3 +11,10 @@ const RedriveSuffix = ".redrive"
 func IsRedriveGroup(name, protocolType string) bool {
 	return protocolType == "" && strings.HasSuffix(name, RedriveSuffix)
 }
+
+// IsForOtherGroup reports whether a group skips a record of a topic, given the value of its
+// RedrivenForHeader. The header counts only in a transaction, as a redrive writes it.
+func IsForOtherGroup(address []byte, topic, group string) bool {
+	recipient, isOfTopic := strings.CutPrefix(string(address), topic+"/")
+	return isOfTopic && recipient != group
+}

@@ -59,7 +59,7 @@ func TestRedriveOfJavaStreams(t *testing.T) {
 	}
 	out, err = broker.Command(t, "consume", "prices", "--from", "1", "--until-end", "-f", "%k %v %h;",
 		"-b", b.Addr).CombinedOutput()
-	if string(out) != "tea 3,cheap,dear trace=7;" {
+	if string(out) != "tea 3,cheap,dear trace=7,troupe-redriven-for=prices/check;" {
 		t.Errorf("%v: %s", err, out)
 	}
 }

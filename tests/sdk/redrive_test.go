@@ -61,7 +61,7 @@ func TestRedriveKeepsItsPlaceWithFilters(t *testing.T) {
 		}
 		topicHas(t, c, "orders", "b", "d", "c", "a")
 		for _, r := range c.ReadAll("orders") {
-			if r.Partition != 1 || string(r.Key) != "anna" || len(r.Headers) != 1 {
+			if r.Partition != 1 || string(r.Key) != "anna" || len(r.Headers) != 2 {
 				t.Errorf("the record is %+v", r)
 			}
 		}

@@ -1,8 +1,6 @@
 package delivery
 
 import (
-	"strings"
-
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
@@ -21,8 +19,7 @@ func (to Recipient) skips(r *record.Record) bool {
 	var h record.Header
 	for headers := r.Headers; headers.Next(&h); {
 		if string(h.Key) == protocol.RedrivenForHeader {
-			group, isOfTopic := strings.CutPrefix(string(h.Value), to.Topic+"/")
-			return isOfTopic && group != to.Group
+			return protocol.IsForOtherGroup(h.Value, to.Topic, to.Group)
 		}
 	}
 	return false

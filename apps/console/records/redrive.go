@@ -37,6 +37,8 @@ func (s *section) redriveForm(r *web.Request) (*web.Page, error) {
 			Hint: "The handler's error counts too. Cancelled and purged jobs return only if this selects them."},
 		{Name: "since", Label: "Only since", Example: "2h", Short: true, Hint: "A time in UTC, or how long ago."},
 		{Name: "until", Label: "Only before", Example: "2026-11-20 12:00", Short: true},
+		{Name: "others", Label: "Repeat for others", Kind: web.Checkbox,
+			Hint: "Go on although other groups could get the records again."},
 	}}
 	if group := r.HTTP.URL.Query().Get("group"); group != "" {
 		page.Title += " of " + group
@@ -95,6 +97,10 @@ func readRedrive(r *web.Request) (options sdk.RedriveOptions, flags []string, er
 		options.DeadLetters = []string{topic}
 		flags = append(flags, "--dead-letters", topic)
 	}
+	options.RepeatForOthers = r.Value("others") != ""
+	if options.RepeatForOthers {
+		flags = append(flags, "--repeat-for-others")
+	}
 	options.Reason = r.Typed("reason")
 	if options.Reason != "" && len(r.User.Masks) > 0 {
 		return options, nil, web.Errorf(http.StatusForbidden, "You cannot filter by reason, because a reason can quote masked data.")
@@ -136,6 +142,8 @@ func (s *section) planRedrive(r *web.Request) (*web.Change, error) {
 		return nil, web.Errorf(http.StatusForbidden, "There are too many dead letters to preview. Only an administrator may redrive them unchecked.")
 	case counted.isPartial:
 		amount = "at least " + amount
+	case errors.Is(err, sdk.ErrOtherGroups):
+		return nil, web.Invalid("Stopped, because %v. Choose \"Repeat for others\" if that does no harm.", err)
 	case err != nil:
 		return nil, err
 	case counted.returned == 0 && counted.failures() != "":
