@@ -73,8 +73,8 @@ func (k *queueChecker) declare() bool {
 	for _, g := range k.queue.Groups {
 		done := false
 		isUnaware := func(h *host) bool {
-			return (g.DeadLetters || g.HoldsRetention) &&
-				!slices.Contains(h.Image().QueuesOf(k.queue.Topic.Name), g.Name)
+			isNamed := (g.DeadLetters || g.HoldsRetention) && !(g.Implied && k.queue.Topic.Compacted)
+			return isNamed && !slices.Contains(h.Image().QueuesOf(k.queue.Topic.Name), g.Name)
 		}
 		workload.DeclareQueue(t, t.history, g.Name, func() { done = true })
 		ok = ok && t.runUntil(startBound, func() bool { return done && !slices.ContainsFunc(t.hosts, isUnaware) })

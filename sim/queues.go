@@ -29,7 +29,12 @@ func DrawQueues(seed uint64, nodes int) *Scenario {
 	s.drawQueueFaults(stream(seed, "faults"))
 	s.drawQueueTiers(stream(seed, "tiers"))
 	s.drawQueueUpgrade(stream(seed, "releases"))
-	for i := range pickInt(r, 1, 1, 1, 2) {
+	groups := pickInt(r, 1, 1, 1, 2)
+	if s.Old == nil && stream(seed, "implied").IntN(8) == 0 {
+		groups--
+		s.drawImpliedGroup(stream(seed, "implied-group"))
+	}
+	for i := range groups {
 		s.drawShareGroup(stream(seed, fmt.Sprint("share-group-", i)), fmt.Sprint("queue-", i))
 	}
 	s.drawJobProducers(stream(seed, "clients"))
@@ -180,6 +185,15 @@ func (s *Scenario) drawShareGroup(r *rand.Rand, name string) {
 		w.ExactLimit = w.Version >= 2 && r.IntN(2) == 0
 		s.Clients = append(s.Clients, w)
 	}
+}
+
+// drawImpliedGroup adds a share group whose jobs only the safeguards protect. Its name is such that
+// its implied dead-letter topic is the world's.
+func (s *Scenario) drawImpliedGroup(r *rand.Rand) {
+	s.drawShareGroup(r, "1")
+	g := &s.ShareGroups[len(s.ShareGroups)-1]
+	*g = check.ShareRules{Name: g.Name, LockMillis: g.LockMillis, DeliveryLimit: g.DeliveryLimit, LocksMax: g.LocksMax,
+		Implied: true, DeadLetters: true, CopiesRecords: true, ReadCommitted: true}
 }
 
 // drawJobProducers adds producers. Some write large batches, so that the state has several pages

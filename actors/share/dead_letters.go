@@ -3,11 +3,9 @@ package share
 import (
 	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/share/delivery"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
@@ -28,20 +26,16 @@ type letters struct {
 	// problem is why the last batch was not written, and retryAt the earliest time of the next.
 	problem string
 	retryAt time.Time
+	// failingSince is the time of the first failure since the last batch; zero if there was none.
+	failingSince time.Time
 }
 
 func (l *letters) isPending(g *group) bool { return g.state != nil && g.state.HasDead() }
 
-// letterTarget is the partition for the letters of one partition.
-type letterTarget struct {
-	id       message.PartitionID
-	leader   message.NodeID
-	bytesMax int
-}
-
 func (l *letters) advance(c stage.Context, g *group, r *reader, s *store) {
 	if !l.isPending(g) {
 		l.problem = ""
+		l.failingSince = time.Time{}
 		return
 	}
 	if l.writing || r.view == nil || c.Now().Before(l.retryAt) {
@@ -54,11 +48,11 @@ func (l *letters) advance(c stage.Context, g *group, r *reader, s *store) {
 		}
 		return
 	}
-	if g.permit.Refusal != "" {
-		l.failed(c, g, r.partition, g.permit.Refusal)
+	if refusal := r.letterRefusal(g); refusal != "" {
+		l.failed(c, g, r.partition, refusal)
 		return
 	}
-	if r.mayCreateLetterTopic(g.settings.DeadLetterTopic) {
+	if r.createsLetterTopic(&g.settings) {
 		l.createTopic(c, g, r.partition)
 		return
 	}
@@ -72,6 +66,10 @@ func (l *letters) advance(c stage.Context, g *group, r *reader, s *store) {
 		TopicID: r.image.PublicID(r.id.Topic).String(), Now: c.Now().UnixMilli()}
 	write := func(b delivery.LetterBatch) {
 		s.whenSaved(func(c stage.Context) { l.write(c, g, r.partition, state, to, b) })
+	}
+	if r.withholdsCopies(&g.settings) {
+		write(all.BuildWithheld())
+		return
 	}
 	if !g.settings.CopiesRecords {
 		write(all.Build())
@@ -119,22 +117,21 @@ func (l *letters) write(c stage.Context, g *group, p *partition, state *delivery
 	})
 }
 
-// mayCreateLetterTopic reports whether a dead-letter topic is missing, and the broker creates it.
-func (p *partition) mayCreateLetterTopic(name string) bool {
-	return p.image.Topic(name) == nil && p.layers.Bool(setting.DeadLetterAutoCreate) &&
-		strings.HasPrefix(name, p.layers.Text(setting.DeadLetterPrefix))
-}
-
 // createTopic spends a try on the creation of the dead-letter topic, and reports a refusal.
 func (l *letters) createTopic(c stage.Context, g *group, p *partition) {
 	name := g.settings.DeadLetterTopic
-	create := &message.CreateTopics{Topics: []message.NewTopic{{Name: name, Partitions: -1, ReplicationFactor: -1,
-		Configs: []message.ConfigEntry{{Name: setting.DeadLetterTarget, Value: new("true")}}}}}
+	create := &message.CreateTopics{Topics: []message.NewTopic{p.newLetterTopic(&g.settings)}}
 	l.writing = true
 	p.ask(c, message.ControllerAt(c.Self().Node), create, askTimeout, func(c stage.Context, answer any) {
 		problem := fmt.Sprintf("the topic %s does not exist", name)
 		m, ok := answer.(*message.TopicsCreated)
-		if ok && m.Results[0].Message != "" && m.Results[0].Code != message.TopicAlreadyExists {
+		switch {
+		case !ok:
+		case m.Results[0].Code == message.OK, m.Results[0].Code == message.TopicAlreadyExists:
+			l.writing = false
+			l.retryAt = c.Now().Add(retryDelay)
+			return
+		case m.Results[0].Message != "":
 			problem += ", and cannot be created: " + m.Results[0].Message
 		}
 		l.failed(c, g, p, problem)
@@ -147,32 +144,5 @@ func (l *letters) failed(c stage.Context, g *group, p *partition, problem string
 		c.Log().Warn("dead letters cannot be written; their records are kept", "group", g.name, "topic", p.topicName(), "partition", p.id.Index,
 			"err", problem)
 	}
-	*l = letters{problem: problem, retryAt: c.Now().Add(lettersPause)}
-}
-
-// letterTarget returns the partition of a dead-letter topic for this partition, or why it cannot
-// take letters.
-func (p *partition) letterTarget(name string) (to letterTarget, problem string) {
-	if prefix := p.layers.Text(setting.DeadLetterPrefix); !strings.HasPrefix(name, prefix) {
-		return to, fmt.Sprintf("the name %s does not begin with %s (%s)", name, prefix, setting.DeadLetterPrefix)
-	}
-	t := p.image.Topic(name)
-	if t == nil {
-		return to, fmt.Sprintf("the topic %s does not exist", name)
-	}
-	index, config := p.id.Index%int32(len(t.Partitions)), p.image.TopicConfig(t, p.layers)
-	to = letterTarget{id: t.PartitionID(index), leader: t.Partitions[index].Leader, bytesMax: int(config.MaxMessageBytes)}
-	switch {
-	case !config.TakesDeadLetters:
-		problem = fmt.Sprintf("the topic %s lacks %s=true", name, setting.DeadLetterTarget)
-	case t.ID == p.id.Topic:
-		problem = fmt.Sprintf("the topic %s is the one that the records come from", name)
-	case config.CleanupCompact:
-		problem = fmt.Sprintf("the topic %s is compacted, which would delete letters", name)
-	case config.Schemas.IsOn():
-		problem = fmt.Sprintf("the topic %s validates schemas, which dead letters may not fit", name)
-	case to.leader == message.NoNode:
-		problem = fmt.Sprintf("partition %d of the topic %s has no leader", index, name)
-	}
-	return to, problem
+	*l = letters{problem: problem, retryAt: c.Now().Add(lettersPause), failingSince: cmp.Or(l.failingSince, c.Now())}
 }

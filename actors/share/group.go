@@ -15,6 +15,8 @@ type group struct {
 	name     string
 	settings setting.Share
 	permit   permit.Permit
+	// claimFacts are those of the last request for a removal.
+	claimFacts claimFacts
 	// state is nil until the group's first fetch has found its start offset.
 	state *delivery.Queue
 	// usedAt is when a request last named the group. The log is not read for it before the first.

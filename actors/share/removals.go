@@ -131,6 +131,7 @@ func (s *Share) decideRemoval(c stage.Context, r *removal) {
 		return
 	}
 	for _, g := range s.groups {
+		g.noteClaimFacts(c, &s.partition, r.PermitRemoval)
 		evicting = g.evict(c, &s.partition, r.PermitRemoval) || evicting
 	}
 	if evicting && c.Now().Sub(r.arrived) < evictionTime {
@@ -176,8 +177,9 @@ func (s *Share) neededFrom(r *removal) int64 {
 // claim returns what a group may demand of the topic. Letters that were set up by somebody without
 // a right to the topic hold nothing back.
 func (g *group) claim() delivery.Claim {
-	letters := g.settings.RemovalLetters && !g.permit.IsForeign
-	return delivery.Claim{Letters: letters, Holds: g.settings.HoldsRetention}
+	implied := g.claimFacts.claim(g.settings.Implied)
+	letters := (g.settings.RemovalLetters || implied.Letters) && !g.permit.IsForeign
+	return delivery.Claim{Letters: letters, Holds: g.settings.HoldsRetention || implied.Holds}
 }
 
 func (g *group) neededFrom(m *message.PermitRemoval) int64 {

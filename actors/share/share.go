@@ -7,7 +7,7 @@
 //
 // Package delivery decides. This one loads and saves the state (store.go), reads the log
 // (reader.go), serves requests (requests.go), begins a group's state (begin.go), writes dead
-// letters (dead_letters.go), and permits retention and compaction (removals.go).
+// letters (dead_letters.go), and permits retention and compaction (removals.go, implied.go).
 //
 // No client gets records or the confirmation of an acknowledgement before a save that began after
 // them. The coordinator of the state refuses earlier leaders, so a leader that was replaced
@@ -236,7 +236,11 @@ func (s *Share) advance(c stage.Context) {
 			s.store.create(c)
 			g.noteFirstEnd(&s.partition)
 		}
-		g.register(c, &s.partition)
+		if g.wouldRepeatJobs(&s.partition) {
+			s.refuseDeleted(c, g)
+		} else {
+			g.register(c, &s.partition)
+		}
 		g.keepAlive.advance(c, g, &s.partition)
 		g.trials.advance(c, g, &s.partition)
 		g.index(c, &s.reader)

@@ -57,7 +57,7 @@ func newQueueDelete() *cobra.Command {
 		Long: `Delete a share group without members, or its state in some topics, and show the records that it had not finished.
 
 The topics keep their records, and the group's settings stay, except for a pause. Members that return begin at
-share.auto.offset.reset, and 'troupe queue create' asks for a start if jobs were finished.
+share.auto.offset.reset. If a queue had finished jobs, they and 'troupe queue create' are refused until a reset.
 To remove a queue with its jobs, also delete its topic and its dead-letter topic.`,
 		Example: "  troupe queue delete workers --dry-run\n  troupe queue delete workers --topic jobs",
 		RunE: connected(b.withOperator, func(c *cobra.Command, a *admin.Client, args []string) error {
@@ -85,8 +85,8 @@ To remove a queue with its jobs, also delete its topic and its dead-letter topic
 				return err
 			}
 			if len(q.Partitions) > 0 && q.Settings["share.auto.offset.reset"] == "earliest" {
-				printEscaped(c.ErrOrStderr(), "note: the records stay in %s, so a worker that returns "+
-					"runs finished jobs again: 'troupe topic delete' removes them\n", text.List(q.Topics()))
+				printEscaped(c.ErrOrStderr(), "note: the records stay in %s, and a new group can run finished jobs "+
+					"again: 'troupe topic delete' removes them\n", text.List(q.Topics()))
 			}
 			shown := queueDetailsOf([]*admin.Queue{q})[0]
 			if b.json {

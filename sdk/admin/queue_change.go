@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/internal/client/declare"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
@@ -74,15 +73,12 @@ func (c *Client) alterStarts(ctx context.Context, group string, resets []Reset) 
 
 // DeleteQueue deletes a share group without members. With topics, it deletes only the group's state
 // in these. The records and the group's settings stay, except for a deleted group's pause. Members
-// that return begin at share.auto.offset.reset. If jobs were finished, [Client.CreateQueue] refuses
-// the name until [Client.CommitQueueResets] has chosen a start.
+// that return begin at share.auto.offset.reset. If a queue had finished jobs, they and
+// [Client.CreateQueue] are refused until [Client.CommitQueueResets] has chosen a start.
 func (c *Client) DeleteQueue(ctx context.Context, group string, topics ...string) error {
 	q, err := c.DescribeQueue(ctx, group)
 	if err != nil {
 		return err
-	}
-	if len(q.Members) == 0 && (len(topics) == 0 || slices.Contains(topics, group)) {
-		declare.NoteDeletion(ctx, c.kafka, group)
 	}
 	if len(topics) == 0 {
 		deleted, err := c.kadm.DeleteGroups(ctx, group)

@@ -26,7 +26,15 @@ func (g *ShareGroup) reads(j *Job) bool { return j != nil && (j.committed || !g.
 func (g *ShareGroup) isKept(j *Job) bool {
 	t := j.Partition.Topic
 	isHeld := g.HoldsRetention && t.RetentionBytes < 0 && !t.Compacted
-	return t == g.queue.Topic && (g.DeadLetters || isHeld || !g.queue.removesJobs() || (j.inLog && !t.Compacted))
+	stays := !g.queue.removesJobs() || (j.inLog && !t.Compacted)
+	return t == g.queue.Topic && (g.hasRemovalLetters(t) || isHeld || stays)
+}
+
+// hasRemovalLetters reports whether no job leaves a topic's log without its letter. Implied letters
+// give way to compaction and to a full disk.
+func (g *ShareGroup) hasRemovalLetters(t *Topic) bool {
+	givesWay := g.Implied && (t.Compacted || g.queue.ReadsMayFail)
+	return g.DeadLetters && !givesWay
 }
 
 func (f *fate) isFetchedAfter(at time.Duration) bool {

@@ -19,14 +19,16 @@ type ShareRules struct {
 	HoldsRetention, TTLFromDue      bool  `json:",omitempty"`
 	// Latest: share.auto.offset.reset has its default, and the group is declared before any job.
 	Latest bool `json:",omitempty"`
+	// Implied: the group has DeadLetters, CopiesRecords and ReadCommitted without those settings.
+	Implied bool `json:",omitempty"`
 }
 
 // ImpliedDelays is the DelayMaxMillis of a queue without that setting, which takes any delay.
 const ImpliedDelays = -1
 
-// IsQueue reports whether the group has a dead-letter topic or a setting that Kafka lacks.
+// IsQueue reports whether the group names a dead-letter topic or a setting that Kafka lacks.
 func (r *ShareRules) IsQueue() bool {
-	return r.DeadLetters || r.Priority || r.KeyOrder || r.HoldsRetention ||
+	return (r.DeadLetters && !r.Implied) || r.Priority || r.KeyOrder || r.HoldsRetention ||
 		max(r.DelayMaxMillis, r.TTLMillis, r.BackoffMillis, r.KeepAliveMillis) > 0
 }
 

@@ -149,7 +149,7 @@ func (r *ShareRequest) Acquired(p *Partition, batches []byte, ranges []message.A
 	var gaps []*Delivery
 	for _, acquired := range ranges {
 		for offset := acquired.First; offset <= acquired.Last; offset++ {
-			if jobs[offset] == nil && p.Topic.Compacted && !g.DeadLetters {
+			if jobs[offset] == nil && p.Topic.Compacted && !g.hasRemovalLetters(p.Topic) {
 				gaps = append(gaps, &Delivery{Job: &Job{Partition: p, offset: offset}, fetch: r, IsGap: true})
 				r.hides = true
 				continue

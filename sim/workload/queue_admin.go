@@ -69,8 +69,6 @@ func (a *queueAdmin) settingsOf(g *check.ShareGroup) kmsg.IncrementalAlterConfig
 		DeliveryLimitSetting:               g.DeliveryLimit,
 		"share.record.lock.duration.ms":    g.LockMillis,
 		"share.partition.max.record.locks": g.LocksMax,
-
-		"errors.deadletterqueue.copy.record.enable": g.CopiesRecords,
 	}
 	if g.IsQueue() && g.DelayMaxMillis != check.ImpliedDelays {
 		settings[delayMaxSetting] = g.DelayMaxMillis
@@ -93,17 +91,27 @@ func (a *queueAdmin) settingsOf(g *check.ShareGroup) kmsg.IncrementalAlterConfig
 	if !g.Latest {
 		settings["share.auto.offset.reset"] = "earliest"
 	}
-	if g.ReadCommitted {
-		settings["share.isolation.level"] = "read_committed"
-	}
-	if g.DeadLetters {
-		settings[setting.DeadLetterTopic] = a.queue.DeadLetters.Name
+	if !g.Implied {
+		a.addSafeguarded(settings, g)
 	}
 	all := configResource(kmsg.ConfigResourceTypeGroupConfig, g.Name, "")
 	for _, name := range sorted(settings) {
 		all.Configs = append(all.Configs, configResource(all.ResourceType, g.Name, fmt.Sprint(settings[name]), name).Configs...)
 	}
 	return all
+}
+
+// addSafeguarded adds the settings whose defaults the safeguards change.
+func (a *queueAdmin) addSafeguarded(settings map[string]any, g *check.ShareGroup) {
+	settings[setting.DeadLetterCopy] = g.CopiesRecords
+	settings["share.isolation.level"] = "read_uncommitted"
+	if g.ReadCommitted {
+		settings["share.isolation.level"] = "read_committed"
+	}
+	settings[setting.DeadLetterTopic] = ""
+	if g.DeadLetters {
+		settings[setting.DeadLetterTopic] = a.queue.DeadLetters.Name
+	}
 }
 
 // reindex changes the longest delay of a group in which no job's delay is near it.

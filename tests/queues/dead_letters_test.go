@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	takesLetters = "errors.deadletterqueue.group.enable=true"
-	copiesRecord = "errors.deadletterqueue.copy.record.enable=true"
+	takesLetters  = "errors.deadletterqueue.group.enable=true"
+	copiesRecord  = "errors.deadletterqueue.copy.record.enable=true"
+	copiesNothing = "errors.deadletterqueue.copy.record.enable=false"
 )
 
 func (q *queue) deadLetterTopic() string { return "dlq." + q.topic }
@@ -105,6 +106,7 @@ func reasonsOfLetters(q *queue) {
 func letterWithoutRecord(q *queue) {
 	q.createTopic(q.deadLetterTopic(), 1, takesLetters)
 	q.nameDeadLetterTopic()
+	q.set(copiesNothing)
 	q.produce(job("a", "trace=1"))
 	m := q.newMember()
 	m.gets("0")

@@ -47,8 +47,9 @@ func TestLatestIsFixedByTheFirstFetch(t *testing.T) {
 	m.gets("1")
 }
 
+const readsUncommitted = "share.isolation.level=read_uncommitted"
+
 func transactions(q *queue) {
-	q.set("share.isolation.level=read_committed")
 	producer := q.newProducer(kgo.TransactionalID(q.group), kgo.TransactionTimeout(5*patience))
 	write := func() {
 		q.must(producer.BeginTransaction())
@@ -70,7 +71,7 @@ func transactions(q *queue) {
 	m := q.newMember()
 	m.gets("0-1")
 	m.getsNothing()
-	q.otherGroup("share.auto.offset.reset=earliest").newMember().gets("0-1 3-4 6-8")
+	q.otherGroup("share.auto.offset.reset=earliest", readsUncommitted).newMember().gets("0-1 3-4 6-8")
 	end(kgo.TryCommit, 10)
 	m.gets("6-8")
 	write() // 10-11
@@ -130,6 +131,7 @@ func compactedTopic(q *queue, fetchesFirst bool) {
 }
 
 func retentionBeforeDelivery(q *queue) {
+	q.set("errors.deadletterqueue.topic.name=")
 	q.produce(jobs(10)...)
 	m := q.newMember()
 	m.getsOf(3, "0-2")

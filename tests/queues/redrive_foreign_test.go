@@ -73,7 +73,7 @@ func TestRedriveOfSpringAndConnect(t *testing.T) {
 				t.Errorf("%d offsets are used", n)
 			} else if n > 0 {
 				r := q.NewClient(t, broker.FromStart(q.topic, 2)).PollFetches(q.limited()).Records()[0]
-				got = fmt.Sprintf("%d %s %s", r.Partition, r.Value, r.Headers)
+				got = fmt.Sprintf("%d %s %s", r.Partition, r.Value, withoutAddress(r))
 			}
 			if got != c.want || !strings.Contains(string(out), c.prints) {
 				t.Errorf("the topic has %q after\n%s", got, out)
@@ -113,7 +113,7 @@ func TestRedriveReturnsTheOriginalOfSpringsLetter(t *testing.T) {
 			out, err := redrive.CombinedOutput()
 			q.must(err)
 			r := q.firstJobs(2)[1]
-			got := fmt.Sprintf("%s %s %s", r.Key, r.Value, r.Headers)
+			got := fmt.Sprintf("%s %s %s", r.Key, r.Value, withoutAddress(r))
 			if got != c.want || !strings.Contains(string(out), c.prints) {
 				t.Errorf("the topic has %s after\n%s", got, out)
 			}

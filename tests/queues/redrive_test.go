@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"crypto/rand"
 	"encoding/hex"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -80,6 +81,7 @@ func redriveBesideAnotherQueue(q *queue) {
 
 // produceAddressed writes a job with the header of a redrive, in a transaction that stays open.
 func (q *queue) produceAddressed(address string) {
+	q.set(readsUncommitted)
 	producer := q.newProducer(kgo.TransactionalID(q.group))
 	q.must(producer.BeginTransaction())
 	q.produceWith(producer, job("a", protocol.RedrivenForHeader+"="+address))
@@ -136,6 +138,7 @@ func redriveOfKinds(q *queue) {
 func redriveFromARecreatedTopic(q *queue) {
 	q.createTopic(q.deadLetterTopic(), 1, takesLetters)
 	q.nameDeadLetterTopic()
+	q.set(copiesNothing)
 	rejectOne := func(letters int) {
 		q.produceWith(q.newProducer(), aged(time.Hour, job("")))
 		m := q.newMember()
@@ -245,4 +248,9 @@ func redriveOfRefusedLetters(q *queue) {
 	if keys != "14203" {
 		q.Errorf("the jobs %s have returned", keys)
 	}
+}
+
+// withoutAddress returns a record's headers, except for the one that a redrive adds.
+func withoutAddress(r *kgo.Record) []kgo.RecordHeader {
+	return slices.DeleteFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == protocol.RedrivenForHeader })
 }

@@ -86,6 +86,7 @@ func TestReleasedCommandsReadVitals(t *testing.T) {
 	c.awaitOutput("cluster status", "under-replicated 0  without a leader 0")
 	c.prints("node list --json", `"version": "v?\d`)
 	c.prints("queue peek workers", `orders +0 +1 +ready`)
+	c.succeeds(1, "config set group workers errors.deadletterqueue.topic.name=")
 	c.succeeds(1, "consume orders --queue workers --count 1 --ack reject")
 	c.awaitFinding("no-dead-letter-topic")
 	c.checkLogs()

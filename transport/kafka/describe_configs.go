@@ -74,11 +74,11 @@ func effectiveSettings(r *Request, scope setting.Scope, of message.Resource) []s
 	return all
 }
 
-// effectiveGroupSettings returns a group's settings with the defaults of a queue, if it is one.
+// effectiveGroupSettings returns a group's settings with the defaults that differ from the table's.
 func effectiveGroupSettings(r *Request, of message.Resource) []setting.Resolved {
 	all, own := effectiveSettings(r, setting.OfGroup, of), r.Image.Config(of.Kind, of.Name)
 	for i := range all {
-		if value, ok := setting.QueueDefault(all[i].Name, own); ok {
+		if value, ok := r.Layers().GroupDefault(of.Name, all[i].Name, own); ok {
 			all[i].Value = &value
 		}
 	}

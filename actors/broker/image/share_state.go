@@ -24,5 +24,5 @@ func (i *Image) NewShareStateTopic(l setting.Layers) message.NewTopic {
 
 // Share returns a share group's settings for the delivery of records on the node with these layers.
 func (i *Image) Share(group string, l setting.Layers) setting.Share {
-	return setting.ShareFrom(i.Config(message.ResourceGroup, group), l)
+	return setting.ShareFrom(group, i.Config(message.ResourceGroup, group), l)
 }

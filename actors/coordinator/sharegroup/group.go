@@ -29,6 +29,8 @@ type Group struct {
 	name string
 	// epoch rises when the members, their subscriptions or the subscribed topics change.
 	epoch int32
+	// changedAt is when the epoch began. Without members, that is when the last one left.
+	changedAt time.Time
 	// topicsHash is the hash of the subscribed topics for which the epoch began.
 	topicsHash int64
 	// members are sorted by id.
@@ -203,6 +205,7 @@ func (g *Group) subscribe(e membership.Env, m *member, q *message.ShareGroupHear
 // outdated assignment if only the first records of a request are written.
 func (g *Group) bumpEpoch(e membership.Env) {
 	g.epoch++
+	g.changedAt = e.Now
 	g.topicsHash = g.hashTopics(e)
 	g.writeEpoch(e)
 }
@@ -260,6 +263,10 @@ func (g *Group) Loaded(e membership.Env) {
 	deadline := e.Now.Add(g.settings(e).Session)
 	for _, m := range g.members {
 		m.deadline = deadline
+	}
+	if g.changedAt.IsZero() { // an earlier release has written the epoch
+		g.changedAt = e.Now
+		g.writeEpoch(e)
 	}
 	g.planVisit(e)
 	g.TopicsChanged(e)

@@ -2,6 +2,7 @@ package sharegroup
 
 import (
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
@@ -13,7 +14,7 @@ import (
 // A share group is kept in Kafka's records:
 //
 //	10 group, member    rack, client, host, topics
-//	11 group            group epoch, hash of the topics
+//	11 group            group epoch, hash of the topics; in a tag of Troupe's, its time
 //	14 group, member    member epoch, the previous one, state, partitions
 //	15 group            topics that are being initialized (the awaited ones), that have state
 //	                    (both with their old partitions), and that are being deleted (none)
@@ -35,7 +36,11 @@ func HasRecord(kind int16) bool {
 func (g *Group) writeEpoch(e membership.Env) {
 	v := kbin.AppendInt32(membership.NewValue(), g.epoch)
 	v = kbin.AppendInt64(v, g.topicsHash)
-	e.Write(membership.GroupKey(EpochKey, g.name), membership.AppendTag(v, nil))
+	var millis []byte
+	if e.Image.Level() >= message.Level8 {
+		millis = membership.EncodeInt64(g.changedAt.UnixMilli())
+	}
+	e.Write(membership.GroupKey(EpochKey, g.name), membership.AppendTag(v, millis))
 }
 
 func (s subscription) encode() []byte {
@@ -102,11 +107,19 @@ func (g *Group) Replay(kind int16, id string, d *membership.Decoder) error {
 		return nil
 	}
 	apply := g.decode(kind, id, d)
-	d.Tags(nil)
+	var changedAt time.Time
+	if kind == EpochKey {
+		d.Tags(func(field *membership.Decoder) { changedAt = time.UnixMilli(field.Int64()) })
+	} else {
+		d.Tags(nil)
+	}
 	if err := d.End(); err != nil {
 		return err
 	}
 	apply()
+	if kind == EpochKey {
+		g.changedAt = changedAt
+	}
 	return nil
 }
 

@@ -10,7 +10,7 @@ import (
 
 // A partition's leader works for a group only after a request. Without members, records would
 // neither expire nor get their dead letters, and retention might delete them first. So the
-// coordinator of a group with a dead-letter topic sends each leader a request now and then. The
+// coordinator of a group that names a dead-letter topic sends each leader a request at times. The
 // leaders of young partitions get one at once, from any group, so that they begin its state.
 
 // visitInterval is the time between two such requests.
@@ -46,7 +46,7 @@ func (g *Group) visitLeaders(e membership.Env) {
 	g.visitAt = time.Time{}
 	g.planVisit(e)
 	settings := e.Image.Share(g.name, e.Layers)
-	visitsAll := settings.DeadLetterTopic != "" || settings.HoldsRetention
+	visitsAll := settings.NamesLetterTopic() || settings.HoldsRetention
 	if len(g.earlyPauses) > 0 {
 		g.visitAt = e.Now.Add(g.earlyPauses[0])
 		g.earlyPauses = g.earlyPauses[1:]

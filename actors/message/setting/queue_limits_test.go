@@ -45,7 +45,7 @@ func TestQueuesExceedKafkasLimits(t *testing.T) {
 			t.Errorf("%+v: %s, %v", c, got, l.CheckGroup(next))
 		}
 	}
-	s := ShareFrom(overridesOf(queue+many+hours), Layers{Static: NewValues(overridesOf(bound + "20"))})
+	s := ShareFrom("g", overridesOf(queue+many+hours), Layers{Static: NewValues(overridesOf(bound + "20"))})
 	if s.DeliveryLimit != 20 || s.LockDuration != 2*time.Hour {
 		t.Errorf("the settings are %+v", s)
 	}
@@ -56,7 +56,7 @@ func TestQueuesImplyDelays(t *testing.T) {
 		"": false, "share.paused=true": false, "share.delay.max.ms=0": false, "share.delay.max.ms=5": false,
 		DeadLetterTopic + "=dlq.q": true, "share.priority.enable=true": true,
 	} {
-		if got := ShareFrom(overridesOf(own), Layers{}).Index.UnlimitedDelays; got != want {
+		if got := ShareFrom("g", overridesOf(own), Layers{}).Index.UnlimitedDelays; got != want {
 			t.Errorf("%q implies delays: %t", own, got)
 		}
 	}

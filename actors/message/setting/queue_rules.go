@@ -12,15 +12,6 @@ const (
 	retentionLetters = protocol.QueueRetentionLetters
 )
 
-// QueueDefault returns a queue's default for a setting, where it differs from a plain share
-// group's. ok is false for any other setting or group, and if the queue has a value of its own.
-func QueueDefault(name string, own map[string]string) (value string, ok bool) {
-	if _, isSet := own[name]; isSet || name != DelayMax {
-		return "", false
-	}
-	return "-1", isQueue(own)
-}
-
 // queueRules are the settings above, apart from DelayMax. None of them makes a group a queue.
 var queueRules = []Setting{
 	{Name: delayTooLong, Type: String, Default: "refuse", Valid: []string{"refuse", "shorten"}, TroupeOnly: true,

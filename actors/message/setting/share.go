@@ -28,6 +28,10 @@ type Share struct {
 	DeadLetterTopic string
 	// CopiesRecords: a dead letter has its record's key, value and headers.
 	CopiesRecords bool
+	// Implied is what the safeguards add. DeadLetterTopic and CopiesRecords include it.
+	Implied Implied
+	// FinishedTopic is the ID of the topic in which the group had finished jobs at its deletion.
+	FinishedTopic string
 	IndexBytesMax int64
 	// IndexFollowsLimit is set if the node's share for all indexes applies too.
 	IndexFollowsLimit bool
@@ -55,7 +59,7 @@ type ShareIndex struct {
 	IgnoresBadPriorities bool
 	// Formats is the value of share.header.formats.
 	Formats string
-	// HasDeadLetters: records whose time cannot be read need not be held.
+	// HasDeadLetters: the group names a topic, so records with unreadable times need not be held.
 	HasDeadLetters bool
 }
 
@@ -72,9 +76,9 @@ const (
 
 // ShareFrom resolves a share group's settings. own are the group's overrides, which are kept within
 // the broker's limits.
-func ShareFrom(own map[string]string, l Layers) Share {
+func ShareFrom(group string, own map[string]string, l Layers) Share {
 	text := func(name string) string {
-		if value, ok := QueueDefault(name, own); ok {
+		if value, ok := l.GroupDefault(group, name, own); ok {
 			return value
 		}
 		return l.value(OfGroup, name, own)
@@ -86,7 +90,7 @@ func ShareFrom(own map[string]string, l Layers) Share {
 		}
 		return n
 	}
-	delayMax := number(text(DelayMax))
+	delayMax, implied := number(text(DelayMax)), l.Implied(own)
 	return Share{
 		LockDuration:  Duration(lockLimit.effective(l, own)),
 		DeliveryLimit: int(deliveryLimit.effective(l, own)),
@@ -102,14 +106,16 @@ func ShareFrom(own map[string]string, l Layers) Share {
 		BackoffMaxMillis:  number(text("share.retry.backoff.max.ms")),
 		DeadLetterTopic:   text(DeadLetterTopic),
 		CopiesRecords:     isTrue(text("errors.deadletterqueue.copy.record.enable")),
+		Implied:           implied,
+		FinishedTopic:     text(finishedTopic),
 		IndexBytesMax:     l.Number("group.share.index.max.bytes"),
 		IndexFollowsLimit: l.FollowsLimit("group.share.index.max.bytes"),
 		Index: ShareIndex{
-			ReadCommitted:  text("share.isolation.level") == "read_committed",
+			ReadCommitted:  text(isolationLevel) == "read_committed",
 			Priority:       isTrue(text("share.priority.enable")),
 			KeyOrder:       isTrue(text("share.key.order.enable")),
 			DelayMaxMillis: max(delayMax, 0),
-			HasDeadLetters: text(DeadLetterTopic) != "",
+			HasDeadLetters: text(DeadLetterTopic) != "" && !implied.Topic,
 			TTLFromDue:     text("share.record.ttl.from") == "due",
 			TTLMillis:      max(number(text("share.record.ttl.ms")), 0),
 

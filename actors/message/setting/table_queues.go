@@ -45,7 +45,8 @@ var brokerQueues = []Setting{
 	{Name: DeadLetterPrefix, Type: String, Default: "dlq.", Dynamic: ClusterWide,
 		Doc: "Text with which the name of a share group's dead-letter topic must begin. Empty allows any name."},
 	{Name: DeadLetterAutoCreate, Type: Boolean, Default: "false", Dynamic: ClusterWide,
-		Doc: "Whether a share group's dead-letter topic is created for its first dead letter."},
+		Doc: "Whether a share group's dead-letter topic is created for its first dead letter. Unless it is set, " +
+			"that is done only for a group that names none."},
 	{Name: "share.coordinator.state.topic.num.partitions", Type: Int, Default: "50", Min: 1, MinSet: true,
 		Doc: "Number of partitions of __share_group_state when it is created."},
 	{Name: "share.coordinator.state.topic.replication.factor", Type: Short, Default: "3", Min: 1, MinSet: true,
@@ -72,7 +73,8 @@ var groupQueues = []Setting{
 	{Name: "share.auto.offset.reset", Type: String, Default: "latest", Validator: validateOffsetReset,
 		Doc: "Position at which a new share group starts: earliest, latest, or a duration before now, for example by_duration:PT1H."},
 	{Name: "share.isolation.level", Type: String, Default: "read_uncommitted", Valid: []string{"read_committed", "read_uncommitted"},
-		Doc: "Whether the share group reads records of open and aborted transactions."},
+		Doc: "Whether the share group reads records of open and aborted transactions. " +
+			"With safeguards.enable the default is read_committed."},
 	{Name: "share.renew.acknowledge.enable", Type: Boolean, Default: "true",
 		Doc: "Whether members can extend the time that they hold a record."},
 	{Name: "share.record.lock.keepalive.max.ms", Type: Long, Default: "0", Min: 0, MinSet: true, TroupeOnly: true,
@@ -81,9 +83,10 @@ var groupQueues = []Setting{
 		Doc: "Whether members get no further records. They can still acknowledge those that they have."},
 	{Name: finishedTopic, Type: String, TroupeOnly: true,
 		Doc: "ID of the topic in which a deleted queue had finished jobs. The deletion sets it, so that " +
-			"troupe queue create does not run them again."},
+			"they do not run again without a reset."},
 	{Name: "share.retention.hold.enable", Type: Boolean, Default: "false", TroupeOnly: true,
-		Doc: "Whether the group's unfinished records stay in their topic beyond its retention.ms."},
+		Doc: "Whether the group's unfinished records stay in their topic beyond its retention.ms. Unless it is " +
+			"set, safeguards.enable keeps them beyond the built-in retention while the group is in use."},
 	{Name: "share.record.ttl.from", Type: String, Default: "timestamp", Valid: []string{"timestamp", "due"},
 		TroupeOnly: true, Doc: "Whether a record's TTL counts from its timestamp, or from the end of its delay."},
 	{Name: "share.priority.enable", Type: Boolean, Default: "false", TroupeOnly: true,
@@ -101,7 +104,9 @@ var groupQueues = []Setting{
 	{Name: "share.key.order.enable", Type: Boolean, Default: "false", TroupeOnly: true,
 		Doc: "Whether a record waits until all earlier records with its key are finished."},
 	{Name: DeadLetterTopic, Type: String, Default: "",
-		Doc: "Topic for the records that are rejected, reach the delivery limit or expire. Empty only counts them."},
+		Doc: "Topic for the records that are rejected, reach the delivery limit or expire. Empty only counts them. " +
+			"With safeguards.enable the default is dlq.GROUP."},
 	{Name: "errors.deadletterqueue.copy.record.enable", Type: Boolean, Default: "false",
-		Doc: "Whether a dead letter has the key, the value and the headers of its record, and not only its position."},
+		Doc: "Whether a dead letter has the key, the value and the headers of its record, and not only its position. " +
+			"With safeguards.enable the default is true, if all readers of the letter may read the record."},
 }

@@ -45,7 +45,7 @@ func TestEachEditionReadsHeadersAsItsRelease(t *testing.T) {
 				name, value, _ := strings.Cut(pair, "=")
 				own[name] = value
 			}
-			rules := setting.ShareFrom(setting.WithoutEdition(own, level), setting.Layers{}).Index
+			rules := setting.ShareFrom("g", setting.WithoutEdition(own, level), setting.Layers{}).Index
 			if got := Scan(jobsWith(t, "troupe-"+c.header, c.value), rules, epoch).Entries[0].Marks; got != want {
 				t.Errorf("%s=%s at level %d with %v: got %+v, want %+v", c.header, c.value, level, own, got, want)
 			}

@@ -122,10 +122,10 @@ func (q *Queue) indexRecord(now, offset int64, m *Marks) {
 	}
 }
 
-// isUnschedulable reports whether a record dies of the fault of its time. It waits instead if no
-// letter could give the reason, or if the group has taken its delay under an earlier maximum.
+// isUnschedulable reports whether a record dies of the fault of its time. It waits instead if the
+// group names no dead-letter topic, or has taken its delay under an earlier maximum.
 func (q *Queue) isUnschedulable(now int64, s slot, m *Marks) bool {
-	if m.Due <= now || s.failures.get(s.i) > 0 || q.settings.DeadLetterTopic == "" {
+	if m.Due <= now || s.failures.get(s.i) > 0 || !q.settings.NamesLetterTopic() {
 		return false
 	}
 	return m.Fault == UnreadableTime || s.offset() >= q.frontier

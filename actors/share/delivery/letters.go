@@ -89,6 +89,19 @@ func (l Letters) Build() LetterBatch {
 	return w.batch()
 }
 
+// BuildWithheld returns letters for readers who must not see the records. They also lack the
+// errors of handlers, which can quote a record.
+func (l Letters) BuildWithheld() LetterBatch {
+	w := letterWriter{Letters: l, builder: record.NewBuilder(0)}
+	for i := range w.Dead {
+		w.Dead[i].Error = ""
+	}
+	for w.wants() >= 0 {
+		w.add(nil, "The ACLs let somebody read this topic who may not read the record's.")
+	}
+	return w.batch()
+}
+
 // BuildWithRecords returns letters with the records of a part of the log that begins at the first
 // of them. It may decompress, so it runs off the actor.
 func (l Letters) BuildWithRecords(part Batches) LetterBatch {

@@ -192,6 +192,7 @@ func GroupDefaults(letters string, wanted map[string]string) map[string]string {
 func (p *plan) addLetters(f *facts) error {
 	t, room := f.letters, LetterBytes(f.topic.settings.number("max.message.bytes"))
 	switch {
+	case t.name == "" && f.inForce[letterTopicSetting] != "": // the broker creates it
 	case t.name == "":
 		addLine(&p.Warnings, "the group has no %s, so it drops jobs that fail", letterTopicSetting)
 	case !t.exists:
@@ -207,6 +208,10 @@ func (p *plan) addLetters(f *facts) error {
 		if millis := t.settings.number("retention.ms"); millis >= 0 {
 			addLine(&p.Warnings, "the topic %s deletes dead letters after %s: give it retention.ms=-1 to keep them",
 				t.name, text.MillisInWords(millis))
+		}
+		if bytes := t.settings.number("retention.bytes"); bytes > 0 {
+			addLine(&p.Warnings, "the topic %s deletes dead letters beyond %s: give it retention.bytes=-1 to keep them",
+				t.name, text.Bytes(bytes))
 		}
 		if t.settings.number("max.message.bytes") < room {
 			addLine(&p.Warnings, "the topic %s has no room for the largest jobs: give it max.message.bytes=%d",
