@@ -12,7 +12,7 @@ import (
 // markFinishedJobs precedes the deletion of a group's state in some topics. If the group has
 // finished jobs in the topic of its name, its settings get a mark with that topic's ID. Neither
 // troupe queue create nor a worker then runs those jobs again without a reset.
-func (r *Request) markFinishedJobs(c stage.Context, group string, ids []message.TopicID,
+func markFinishedJobs(c stage.Context, r *Request, group string, ids []message.TopicID,
 	then func(c stage.Context, p message.Problem)) {
 	t, settings := r.Image.Topic(group), r.Image.Share(group, r.Layers())
 	wantsMark := hasSafeguards(r) || settings.IsQueue()

@@ -157,16 +157,16 @@ func addDeletedShareTopics(c stage.Context, r *Request, q *kmsg.DeleteShareGroup
 // forgets the topics for which that has succeeded. then gets a problem for each topic.
 func (r *Request) deleteShareState(c stage.Context, group string, deletion message.TopicID, ids []message.TopicID,
 	then func(c stage.Context, problems []message.Problem)) {
-	r.markFinishedJobs(c, group, ids, func(c stage.Context, p message.Problem) {
+	markFinishedJobs(c, r, group, ids, func(c stage.Context, p message.Problem) {
 		if p.Code != message.OK {
 			then(c, slices.Repeat([]message.Problem{p}, len(ids)))
 			return
 		}
-		r.deleteMarkedState(c, group, deletion, ids, then)
+		deleteMarkedState(c, r, group, deletion, ids, then)
 	})
 }
 
-func (r *Request) deleteMarkedState(c stage.Context, group string, deletion message.TopicID, ids []message.TopicID,
+func deleteMarkedState(c stage.Context, r *Request, group string, deletion message.TopicID, ids []message.TopicID,
 	then func(c stage.Context, problems []message.Problem)) {
 	calls, problems := &shareCalls{r: r}, make([]message.Problem, len(ids))
 	for i, id := range ids {
