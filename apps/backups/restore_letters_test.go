@@ -21,7 +21,8 @@ func startWithLetter(t *testing.T) *harness {
 	h.CreateTopic("jobs", 1)
 	h.CreateTopic("dlq.jobs", 1, "errors.deadletterqueue.group.enable=true")
 	h.configure(kmsg.ConfigResourceTypeGroupConfig, "workers", "share.auto.offset.reset", "earliest",
-		"errors.deadletterqueue.topic.name", "dlq.jobs", protocol.QueueHoldsRetention, "true")
+		"errors.deadletterqueue.topic.name", "dlq.jobs", protocol.QueueHoldsRetention, "true",
+		"errors.deadletterqueue.copy.record.enable", "false")
 	h.write("jobs", "bad", "new")
 	h.work(1, map[string]kgo.AckStatus{"bad": kgo.AckReject})
 	h.awaitUnfinished("new:ready")
