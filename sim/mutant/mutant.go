@@ -349,6 +349,8 @@ var All = []Mutant{
 	{"share-tier-expires", Queues, "A tier's retention ignores the jobs that a group needs."},
 	{"share-compaction-unasked", Queues, "Compaction takes unfinished jobs."},
 	{"share-hold-ignored", Queues, "Jobs that hold back retention die of their age."},
+	{"share-implied-dropped", Queues, "A share group without settings drops its failed jobs."},
+	{"share-implied-expires", Queues, "Retention deletes the jobs of a share group without settings."},
 	{"share-young-skipped", Queues, "An added or recreated partition is read from its end."},
 	{"share-reset-forward-only", Queues, "A reset does not go back to finished jobs."},
 	{"share-stop-blamed", Queues, "An orderly stop counts as a failure of its jobs."},

@@ -40,6 +40,8 @@ func (g *Groups) deleteGroups(now time.Time, m *message.DeleteGroups) *message.G
 			answer.Codes[i] = message.GroupIDNotFound
 		case o.hasMembers():
 			answer.Codes[i] = message.NonEmptyGroup
+		case g.settings.KeepsStarts && o.isOfRedrive() && len(o.offsetTopics()) > 0:
+			answer.Codes[i] = message.PolicyViolation // its dead letters would be redriven again
 		case o.shareGroup() != nil && len(o.shareGroup().Topics()) > 0:
 			answer.Codes[i] = message.OperationNotAttempted
 		default:

@@ -23,6 +23,7 @@ func (w *world) announced() string {
 
 func TestTheMetadataGetsTheTopicsOfAQueue(t *testing.T) {
 	w := newWorld(t, nil)
+	w.apply(&message.FeatureRecord{Name: message.LevelFeature, Level: int16(message.Level8)})
 	w.image.Leader = 1
 	set := func(kind message.ResourceKind, key string, value *string) {
 		w.apply(&message.ConfigRecord{Resource: message.Resource{Kind: kind, Name: "g"}, Key: key, Value: value})
@@ -38,5 +39,10 @@ func TestTheMetadataGetsTheTopicsOfAQueue(t *testing.T) {
 	w.failOver()
 	expect(t, "once it is recorded", w.announced(), "no request")
 	set(message.ResourceGroup, setting.DeadLetterTopic, nil)
-	expect(t, "without a dead-letter topic", w.announced(), "")
+	expect(t, "with the implied dead-letter topic", w.announced(), "no request")
+	w.pass(6 * 24 * time.Hour)
+	w.failOver()
+	expect(t, "after six days without members", w.announced(), "no request")
+	w.pass(25 * time.Hour)
+	expect(t, "after a week", w.announced(), "")
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/tables/tablesync"
 	"github.com/troupe-broker/troupe/apps/connect/worker/state"
+	"github.com/troupe-broker/troupe/internal/client/deadletter"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/polling"
@@ -316,6 +317,9 @@ func (s *sinkRun) decodeFetched(p connect.Partition, at *place, in *kgo.Record) 
 
 func (s *sinkRun) decodeRecord(in *kgo.Record, checksum uint32, at *place) error {
 	if in.Attrs.IsControl() || (isSyncMarker(in) && !tablesync.IsOn(s.plan.Config)) {
+		return nil
+	}
+	if deadletter.IsForOtherGroup(in, s.plan.Group) {
 		return nil
 	}
 	if s.tracer != nil {
