@@ -91,8 +91,11 @@ func (f failedRecords) noteEarlier(l foundLetter) {
 func (f failedRecords) rival(l foundLetter, isLeft bool) (rival takenLetter, exists bool) {
 	rival, own := f.byIdentity[identityOf(l)], takenFrom(l)
 	isOfSameTopic := rival.topicID == own.topicID || rival.topicID == 0 || own.topicID == 0
-	return rival, rival.isTaken && isOfSameTopic && (rival.isOfRound || !isLeft)
+	return rival, isOfSameTopic && rival.stands(isLeft)
 }
+
+// stands reports whether a taken letter stands for a later one of its record.
+func (t takenLetter) stands(isLaterLeft bool) bool { return t.isTaken && (t.isOfRound || !isLaterLeft) }
 
 // take makes a letter stand for its record.
 func (f failedRecords) take(l foundLetter) {
@@ -116,6 +119,7 @@ func (f failedRecords) findsAgain(l foundLetter) bool {
 // isRepeat reports whether another letter stands for a letter's record. Otherwise this one does.
 func (r *redrive) isRepeat(ctx context.Context, l foundLetter, isLeft bool) (bool, error) {
 	rival, isRepeat := r.failed.rival(l, isLeft)
+	isOfOtherTopic := !isRepeat && rival.stands(isLeft)
 	// After a topic was created again, an equal record can fail at the same offset. It was then
 	// written between the two letters.
 	after, before := rival.millis+clockSlack.Milliseconds(), l.Time.UnixMilli()
@@ -126,8 +130,28 @@ func (r *redrive) isRepeat(ctx context.Context, l foundLetter, isLeft bool) (boo
 		}
 		isRepeat = original == nil || original.Timestamp.UnixMilli() <= after || original.Timestamp.UnixMilli() > before
 	}
+	if isOfOtherTopic {
+		var err error
+		isRepeat, err = r.isOfRestoredRecord(ctx, l, rival)
+		if err != nil {
+			return false, err
+		}
+	}
 	if !isRepeat {
 		r.failed.take(l)
 	}
 	return isRepeat, nil
+}
+
+// isOfRestoredRecord reports whether a restore has brought back the record of an earlier letter. A
+// queue writes a letter again if the backup was taken before it had saved the first one's success.
+func (r *redrive) isOfRestoredRecord(ctx context.Context, l foundLetter, earlier takenLetter) (bool, error) {
+	original, err := r.source(ctx, &l.Letter)
+	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return false, err
+	}
+	if original == nil || original.Timestamp.UnixMilli() > earlier.millis {
+		return false, nil
+	}
+	return r.isRestored(ctx, l.Topic, l.Partition, original.LeaderEpoch)
 }

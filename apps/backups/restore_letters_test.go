@@ -15,22 +15,31 @@ import (
 	"github.com/troupe-broker/troupe/sdk"
 )
 
-// startWithLetter returns a queue that holds retention, with a dead letter that has no copy.
-func startWithLetter(t *testing.T) *harness {
+// startWithLetter returns a queue that holds retention, with a dead letter.
+func startWithLetter(t *testing.T, hasCopy string) *harness {
 	h := start(t, noAutoCreation, fewShareCoordinators)
 	h.CreateTopic("jobs", 1)
 	h.CreateTopic("dlq.jobs", 1, "errors.deadletterqueue.group.enable=true")
 	h.configure(kmsg.ConfigResourceTypeGroupConfig, "workers", "share.auto.offset.reset", "earliest",
 		"errors.deadletterqueue.topic.name", "dlq.jobs", protocol.QueueHoldsRetention, "true",
-		"errors.deadletterqueue.copy.record.enable", "false")
+		"errors.deadletterqueue.copy.record.enable", hasCopy)
 	h.write("jobs", "bad", "new")
 	h.work(1, map[string]kgo.AckStatus{"bad": kgo.AckReject})
 	h.awaitUnfinished("new:ready")
 	return h
 }
 
+func withAndWithoutCopy(t *testing.T, test func(*testing.T, *harness)) {
+	for _, hasCopy := range []string{"true", "false"} {
+		t.Run("copy="+hasCopy, func(t *testing.T) { test(t, startWithLetter(t, hasCopy)) })
+	}
+}
+
 func TestLettersReturnToATopicThatIsRestoredUnderANewID(t *testing.T) {
-	h := startWithLetter(t)
+	withAndWithoutCopy(t, returnToRestoredTopic)
+}
+
+func returnToRestoredTopic(t *testing.T, h *harness) {
 	h.create(CreateOptions{})
 	_, err := kadm.NewClient(h.client).DeleteTopic(t.Context(), "jobs")
 	h.check(err)
@@ -47,7 +56,10 @@ func TestLettersReturnToATopicThatIsRestoredUnderANewID(t *testing.T) {
 }
 
 func TestLettersThatAreRestoredAloneDoNotReturnAgain(t *testing.T) {
-	h := startWithLetter(t)
+	withAndWithoutCopy(t, restoreLettersAlone)
+}
+
+func restoreLettersAlone(t *testing.T, h *harness) {
 	h.create(CreateOptions{})
 	client, err := sdk.Connect(t.Context(), h.Addrs()[0])
 	h.check(err)
@@ -84,7 +96,7 @@ func TestLettersThatAreRestoredAloneDoNotReturnAgain(t *testing.T) {
 }
 
 func TestTheRetentionWarningNamesQueues(t *testing.T) {
-	old := startWithLetter(t)
+	old := startWithLetter(t, "true")
 	old.create(CreateOptions{})
 	h := startAnother(t)
 	for limit, want := range map[string]string{
