@@ -52,9 +52,9 @@ func (s *Scenario) drawShortages(r *rand.Rand) {
 	}
 }
 
-// drawFaultyClients gives one producer in six a library that writes wrong batches, and half of those
-// a clock that is a day behind. One world in eight gets a client that repeats a refused request for
-// ever.
+// drawFaultyClients gives one producer in six a library that writes wrong batches, and half of
+// those a clock that is a day behind. One world in eight gets a client that repeats a refused
+// request for ever.
 func (s *Scenario) drawFaultyClients(r *rand.Rand) {
 	for i := range s.Clients {
 		if s.Clients[i].Kind == workload.Producer {

@@ -44,7 +44,8 @@ func (r *rackRepair) log(c stage.Context, p *metadata.RepairProgress) {
 	switch {
 	case p.Moving+p.Waiting > 0:
 		if r.busySteps%repairLogSteps == 0 {
-			c.Log().Info("rack repair: adding replicas, or spreading them over racks", "started", r.started, "moving", p.Moving, "waiting", p.Waiting)
+			c.Log().Info("rack repair: adding replicas, or spreading them over racks",
+				"started", r.started, "moving", p.Moving, "waiting", p.Waiting)
 		}
 		r.busySteps++
 	case r.busySteps > 0:

@@ -43,7 +43,8 @@ func (p *Partition) dispatch(c stage.Context) {
 		c.Answer(c.Caller(), &message.LogStartRead{Offset: p.knownLogStart()})
 	case *message.DescribeFollowers:
 		c.Answer(c.Caller(), &message.FollowersDescribed{Followers: p.replica.Lags(c.Now())})
-	case *message.TxnVerified, *message.CoordinatorInactive, *retryVerifyTxn, *message.TxnOutcomeFound, *message.TxnMarkerWritten, *retryDoubtfulTxn:
+	case *message.TxnVerified, *message.CoordinatorInactive, *retryVerifyTxn, *message.TxnOutcomeFound,
+		*message.TxnMarkerWritten, *retryDoubtfulTxn:
 		p.receiveVerification(c)
 	case *message.UnwatchLog:
 		p.unwatchLog(c, c.Caller().Address)
@@ -55,8 +56,8 @@ func (p *Partition) dispatch(c stage.Context) {
 		p.syncFailed(c, m)
 	case *advanceHighWatermark:
 		p.advanceHighWatermark(c)
-	case *message.ReplicaFetched, *followerRead, *message.QuotaGranted, *retryQuota, *refetch, *updateFollowers, *resumeSending, *message.AwaitStreamIndex,
-		*message.LeaderIdle, *message.WakeFollower, *retryWake:
+	case *message.ReplicaFetched, *followerRead, *message.QuotaGranted, *retryQuota, *refetch, *updateFollowers,
+		*resumeSending, *message.AwaitStreamIndex, *message.LeaderIdle, *message.WakeFollower, *retryWake:
 		p.receiveReplication(c)
 	case *setAsideDone:
 		p.setAsideDone(c, m)
@@ -89,7 +90,8 @@ func (p *Partition) dispatch(c stage.Context) {
 		}
 	case *retryOpen:
 		p.retryOpen(c)
-	case *checkDirty, *message.MessagesDeleted, *message.Compact, *stepped, *continuePass, *swapped, *deleteReplaced, *leftoversDeleted:
+	case *checkDirty, *message.MessagesDeleted, *message.Compact, *stepped, *continuePass, *swapped,
+		*deleteReplaced, *leftoversDeleted:
 		p.receiveCompaction(c)
 	case *message.HoldLog:
 		p.holdLog(c, m)
@@ -249,7 +251,8 @@ func (p *Partition) receiveCompaction(c stage.Context) {
 		deleteReplacedFiles(c, p.log)
 	case *leftoversDeleted:
 		if m.err != nil {
-			c.Log().Warn("leftover files of compaction not deleted", "topic", p.replica.Leadership().TopicName, "err", m.err)
+			c.Log().Warn("leftover files of compaction not deleted",
+				"topic", p.replica.Leadership().TopicName, "err", m.err)
 		}
 	}
 }

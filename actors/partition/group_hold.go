@@ -133,11 +133,10 @@ func endArrivalHold(c stage.Context, l localLog, old log.Retention) log.Retentio
 	return byTimestamps
 }
 
-// isDiskShort reports whether holds end. Deleted topics are purged first, unless the disk is full.
+// isDiskShort reports whether the holds of the safeguards end on this node.
 func isDiskShort(c stage.Context) bool {
-	s, img := vfs.SpaceOf(c.FS()).State(), nodeImage(c)
-	hasDeleted := img != nil && img.DeletedPartitionCount() > 0
-	return s.Full || s.Shortfall() > 0 && !hasDeleted
+	s := vfs.SpaceOf(c.FS()).State()
+	return nodeImage(c).EndsHolds(s.Full, s.Shortfall())
 }
 
 // hasLevel8 reports whether all nodes know the messages about arrivals and holds.

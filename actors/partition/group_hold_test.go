@@ -42,7 +42,22 @@ func TestEveryReplicaKeepsWhatAGroupMayNeed(t *testing.T) {
 func TestAShortDiskEndsItsOwnHold(t *testing.T) {
 	w := newHeldCluster(t)
 	w.groupHold = &message.GroupHoldRead{Hold: &message.GroupHold{}}
-	short := w.nodes[2]
+	w.wantOnlyAShortDiskToDelete()
+}
+
+func TestAShortFollowerWaitsOnlyForAChosenQueue(t *testing.T) {
+	w := &queueCluster{cluster: newClusterWith(t, 1, 3, func(w *cluster) {
+		w.leadership.Config.RetentionMillis = 1
+		queue := message.Resource{Kind: message.ResourceQueue, Name: "plain"}
+		w.metadata = []message.MetadataRecord{&message.ConfigRecord{Resource: queue, Key: "t", Value: new("true")}}
+	})}
+	w.appendAcked(60)
+	w.world.RunFor(time.Second)
+	w.wantOnlyAShortDiskToDelete()
+}
+
+func (w *queueCluster) wantOnlyAShortDiskToDelete() {
+	t, short := w.t, w.nodes[2]
 	short.files.SetCapacity(64 << 20)
 	other, err := short.files.Create("other")
 	if err != nil || other.Truncate(55<<20) != nil {

@@ -110,13 +110,16 @@ func (g *queueGate) intercept(c stage.Context, leaderEpoch int32, receive stage.
 // limitRetention returns the part of the disk's retention that the queues permit now.
 //
 // A follower deletes only what is below its leader's log start. So it has every record that a group
-// may need when it leads, also after a reset.
+// may need when it leads, also after a reset. A short disk ends that for groups without settings.
 func (g *queueGate) limitRetention(c stage.Context, l localLog, leads bool, old log.Retention) log.Retention {
 	// The disk of a tiered log gives up only what is uploaded: see tierPermit.
 	if l.leadership.Config.Remote.Copy || l.leadership.Tier.HasRecords() || !l.hasQueues(c) {
 		return old
 	}
 	allBelow := log.Retention{Age: -1, Bytes: 0, Below: min(l.Start(), old.Below)}
+	if img := nodeImage(c); !leads && img != nil && isDiskShort(c) && !img.HasChosenQueue(l.leadership.TopicName) {
+		return old
+	}
 	if !leads {
 		return allBelow
 	}

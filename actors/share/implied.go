@@ -36,16 +36,16 @@ func (f claimFacts) claim(implied setting.Implied) delivery.Claim {
 // noteClaimFacts updates a group's facts for a removal. It warns before a short disk ends a claim.
 func (g *group) noteClaimFacts(c stage.Context, p *partition, m *message.PermitRemoval) {
 	topic, since := p.topicName(), g.letters.failingSince
-	age, _ := setting.Lookup(setting.OfTopic, "retention.ms")
+	space := vfs.SpaceOf(c.FS()).State()
 	wasShort := g.claimFacts.isDiskShort
 	g.claimFacts = claimFacts{
 		isInUse:      p.image.Config(message.ResourceQueue, g.name)[topic] != "",
 		isCompacted:  p.isCompacted,
-		hasChosenAge: p.layers.Resolve(age, p.image.Config(message.ResourceTopic, topic)).Source != setting.FromDefault,
+		hasChosenAge: !p.image.TopicConfig(p.image.TopicByID(p.id.Topic), p.layers).HeldByGroups,
 		lettersFail:  !since.IsZero() && c.Now().Sub(since) >= lettersPatience,
 	}
 	neededFrom := g.neededFrom(m)
-	g.claimFacts.isDiskShort = vfs.SpaceOf(c.FS()).State().Shortfall() > 0
+	g.claimFacts.isDiskShort = p.image.EndsHolds(space.Full, space.Shortfall())
 	if !wasShort && neededFrom < min(g.neededFrom(m), m.End()) {
 		c.Log().Warn("retention no longer waits for a share group: the disk is short of space",
 			"group", g.name, "topic", topic, "partition", p.id.Index)

@@ -51,7 +51,7 @@ type walker struct {
 	// bytesRead counts the bytes that were read from the file.
 	bytesRead int64
 
-	head     []byte   // the header of a batch that is larger than buf
+	head     []byte // the header of a batch that is larger than buf
 	buf      []byte
 	bufStart int64    // position of buf in the file
 	scratch  *scratch // nil: buf has memory of its own when it grows

@@ -24,7 +24,7 @@ func eachLostRange(test func(p *partition, first int64, names []string, saved ma
 		for first := range objects - 1 {
 			for variant := range int64(4) {
 				p, names := newNumbered(objects, true)
-				p.expire(Limits{first * (variant % 2) / 2, -1, -1})
+				p.expire(Limits{Start: first * (variant % 2) / 2, BeforeMillis: -1, KeepBytes: -1})
 				saved := maps.Clone(p.store.objects)
 				for _, name := range slices.Concat(names[:p.tier.Start], names[first:]) {
 					delete(p.store.objects, name)
@@ -86,12 +86,12 @@ func TestRetentionPassesALostRangeOnlyInItsTime(t *testing.T) {
 	for _, name := range names[3:] {
 		delete(p.store.objects, name)
 	}
-	if _, _, err := Expire(p.store, &p.tier, p.salvage(), Limits{4, -1, -1}); !IsDamaged(err) {
+	if _, _, err := Expire(p.store, &p.tier, p.salvage(), Limits{Start: 4, BeforeMillis: -1, KeepBytes: -1}); !IsDamaged(err) {
 		t.Errorf("a start within the range gives %v", err)
 	}
 	p.uploadMore(1)
 	for _, step := range []struct{ before, start int64 }{{2, 2}, {5000, 3}, {5001, 8}} {
-		p.expire(Limits{0, step.before, -1})
+		p.expire(Limits{BeforeMillis: step.before, KeepBytes: -1})
 		if p.tier.Start != step.start {
 			t.Errorf("%+v leaves %+v", step, p.tier)
 		}

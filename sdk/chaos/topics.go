@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -12,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 )
 
@@ -218,9 +218,8 @@ func (e *topicEditor) grow(ctx context.Context, partitions int) error {
 		if errors.Is(all.Error(), kerr.InvalidPartitions) { // it has them already
 			return nil
 		}
-		remedy := map[string]*string{setting.PartitionsFixed: new("false")}
-		if setting.LiftsGrowthRefusal(remedy, errors.New(all[e.before.Topic].ErrMessage)) {
-			err = e.set(ctx, remedy)
+		if strings.Contains(all[e.before.Topic].ErrMessage, "partitions.fixed=false") { // the refusal's remedy
+			err = e.set(ctx, map[string]*string{"partitions.fixed": new("false")})
 			return cmp.Or(err, errors.New("partitions.fixed=false is not in force yet"))
 		}
 		return cmp.Or(err, all.Error())

@@ -23,7 +23,7 @@ const (
 
 // oversized has the types above methodsMax, with their exact counts. They may only shrink.
 var oversized = map[string]int{
-	"actors/partition.Partition": 166,
+	"actors/partition.Partition": 165,
 }
 
 // TestNoTypeHasManyJobs counts the methods of each type, with those of its wrappers.

@@ -158,7 +158,8 @@ func TestOffsetForLeaderEpoch(t *testing.T) {
 		code          int16
 		epoch         int32
 		end           int64
-	}{{2, -1, 0, 2, 5}, {4, 5, 0, 2, 5}, {5, -1, 0, 5, 10}, {6, -1, 0, -1, -1}, {1, -1, 0, -1, -1}, {2, 4, 74, -1, -1}, {2, 6, 75, -1, -1}} {
+	}{{2, -1, 0, 2, 5}, {4, 5, 0, 2, 5}, {5, -1, 0, 5, 10}, {6, -1, 0, -1, -1},
+		{1, -1, 0, 1, 0}, {2, 4, 74, -1, -1}, {2, 6, 75, -1, -1}} {
 		for version := int16(2); version <= 4; version++ {
 			h := library(t, 1, func(int) *log { return l })
 			q := kmsg.NewPtrOffsetForLeaderEpochRequest()

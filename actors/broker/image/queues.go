@@ -1,6 +1,11 @@
 package image
 
-import "github.com/troupe-broker/troupe/actors/message"
+import (
+	"slices"
+
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
+)
 
 // QueuesOf returns the share groups for which a topic may have to keep records.
 func (i *Image) QueuesOf(topic string) (groups []string) {
@@ -10,4 +15,18 @@ func (i *Image) QueuesOf(topic string) (groups []string) {
 		}
 	}
 	return groups
+}
+
+// HasChosenQueue reports whether a group of a topic keeps records by its own settings, and not only
+// by the safeguards.
+func (i *Image) HasChosenQueue(topic string) bool {
+	return slices.ContainsFunc(i.QueuesOf(topic), func(group string) bool {
+		return setting.KeepsRecords(i.Config(message.ResourceGroup, group))
+	})
+}
+
+// EndsHolds reports whether a disk is so short of space that the safeguards keep no old records.
+// Deleted topics are purged first, unless it is full. The image may be nil.
+func (i *Image) EndsHolds(isFull bool, shortfall int64) bool {
+	return isFull || shortfall > 0 && (i == nil || i.DeletedPartitionCount() == 0)
 }

@@ -8,11 +8,11 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/setting"
 )
 
-// A topic that takes the default replication factor in a cluster of one or two nodes is marked. Once
-// there are enough nodes, the repair adds its replicas, at the throttled rate of its other moves.
-// The mark ends when it has them, or when a client changes their number or cancels such a move.
+// A topic that takes the default replication factor in a cluster of one or two nodes is marked.
+// Once there are enough nodes, the repair adds its replicas, at the throttled rate of its other
+// moves. The mark ends when it has them, or when a client changes their number or cancels a move.
 
-// awaitsReplicas reports whether a new topic has fewer replicas than a larger cluster would give it.
+// awaitsReplicas reports whether a larger cluster would give a new topic more replicas.
 func (t *task) awaitsReplicas(n *message.NewTopic, replicas int) bool {
 	takesDefault := n.ReplicationFactor == -1 && len(n.Assignment) == 0 && !t.layers().IsSet(defaultFactorSetting)
 	return takesDefault && replicas < setting.DefaultReplicas && t.image().Level() >= message.Level8
@@ -27,7 +27,8 @@ func loneNodeRecords(img *image.Image, to message.Level) (records []message.Meta
 		return nil
 	}
 	for topic := range img.Topics() {
-		isStream := img.Config(message.ResourceTopic, topic.Name)["nats.stream"] != "" // it states its replicas
+		// A stream's definition states its replicas.
+		isStream := img.Config(message.ResourceTopic, topic.Name)["nats.stream"] != ""
 		if !topic.Internal && !isStream && topic.Name != message.SchemasTopic {
 			records = append(records, &message.AwaitsReplicasRecord{ID: topic.ID, IsSet: true})
 		}

@@ -7,7 +7,7 @@ import (
 )
 
 // A damaged range of the log may have had any offset of any group, and a group without offsets
-// cannot be told from a new one. So for a while, a member starts at the beginning of each partition
+// looks just like a new one. So for a while, a member starts at the beginning of each partition
 // in which its group has no offset. It repeats records instead of skipping them.
 
 // DamageSkipped is part of brain.DamageFollower.
