@@ -46,7 +46,7 @@ func (n *nemesis) loseObject(f Fault) {
 			return nil
 		})
 	}
-	if len(entries) == 0 || f.Times < 0 && len(entries) <= 1-f.Times {
+	if len(entries) == 0 || (f.Times < 0 && len(entries) <= 1-f.Times) {
 		n.trial.After(100*time.Millisecond, func() {
 			if !n.over {
 				n.loseObject(f)
@@ -114,10 +114,10 @@ func (s *intactStore) noteHistory(expected *check.Partition, p *image.Partition)
 // continues reports whether an object can follow one that ends at an offset. A listing may have
 // found an orphan that ends within a lost object.
 func (s *intactStore) continues(e remote.Entry, end int64) bool {
-	return e.Base == end || e.Base < end && len(s.lost) > 1 && s.indexOf(e.Section.Object) >= 0
+	return e.Base == end || (e.Base < end && len(s.lost) > 1 && s.indexOf(e.Section.Object) >= 0)
 }
 
-// mayBeReplaced reports whether an object that uploads the lost records again may also have those
+// mayBeReplaced reports whether an object that uploads the lost records again may also cover those
 // of an earlier object, or list an orphan in its place.
 func (s *intactStore) mayBeReplaced(name string) bool {
 	n, _ := remote.ParseName(name)

@@ -92,7 +92,7 @@ func (k *tierChecker) checkTier(topic *image.Topic, index int, before *image.Ima
 	k.trial.Note("tier of %s: %+v", label, *p.Tier)
 	err := remote.Walk(k.store, p.Tier, func(e remote.Entry) error {
 		names = append(names, e.Section.Object)
-		if next >= 0 && !k.store.continues(e, next) || next < 0 && e.Base > p.Tier.Start {
+		if (next >= 0 && !k.store.continues(e, next)) || (next < 0 && e.Base > p.Tier.Start) {
 			h.Fail(check.TierIsContiguous, "%s: after offset %d comes %s.", label, max(next, p.Tier.Start)-1, e.Section.Object)
 		}
 		next = e.Next

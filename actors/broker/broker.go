@@ -361,6 +361,6 @@ var _ message.Parker = (*Broker)(nil)
 // Parked returns how many requests wait here: for the start of this node's partitions, for an
 // answer to AlterPartition, for saved watermarks, for coordinators or for a controlled shutdown.
 func (b *Broker) Parked() int {
-	return len(b.startWaiters) + b.isrProposals.parked() + len(b.watermarks.waiting) + len(b.heartbeat.shutdownCallers) +
-		len(b.groupHolds.readers)
+	return len(b.startWaiters) + b.isrProposals.parked() + len(b.watermarks.waiting) +
+		len(b.heartbeat.shutdownCallers) + len(b.groupHolds.readers)
 }

@@ -143,7 +143,7 @@ func (p *Partition) addPendingAck(acks int16, a pendingAck) {
 	case acks < 0:
 		p.acks.all.push(a)
 	case p.replica.CommitsLeaderAck(acks):
-		p.acks.one.push(a)
+		p.acks.leader.push(a)
 	default:
 		p.acks.local.push(a)
 	}

@@ -165,13 +165,13 @@ func (p *Partition) answerDurable(c stage.Context, out replica.Effects) {
 	switch {
 	case !p.replica.Leads():
 		p.answerUpTo(c, &p.acks.all, out.Durable, message.NotLeaderOrFollower)
-		p.answerUpTo(c, &p.acks.one, out.Durable, message.NotLeaderOrFollower)
+		p.answerUpTo(c, &p.acks.leader, out.Durable, message.NotLeaderOrFollower)
 	case !p.replica.HasMinISR():
 		p.answerUpTo(c, &p.acks.all, out.HighWatermark, message.NotEnoughReplicasAfterAppend)
-		p.answerUpTo(c, &p.acks.one, out.Durable, message.OK)
+		p.answerUpTo(c, &p.acks.leader, out.Durable, message.OK)
 	default:
 		p.answerUpTo(c, &p.acks.all, out.HighWatermark, message.OK)
-		p.answerUpTo(c, &p.acks.one, out.HighWatermark, message.OK)
+		p.answerUpTo(c, &p.acks.leader, out.HighWatermark, message.OK)
 	}
 }
 

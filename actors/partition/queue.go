@@ -18,15 +18,15 @@ type pendingAck struct {
 
 // pendingAcks has the pending appends by what they wait for.
 type pendingAcks struct {
-	// all has those with acks=all, which wait for the high watermark.
+	// all queues the appends with acks=all, which wait for the high watermark.
 	all ackQueue
-	// one has those with acks=1 that wait for it too, but only while enough replicas are in sync.
-	one ackQueue
+	// leader queues the appends with acks=1. They wait for it while enough replicas are in sync.
+	leader ackQueue
 	// local has the others, which wait for this node's disk.
 	local ackQueue
 }
 
-func (a *pendingAcks) queues() [3]*ackQueue { return [...]*ackQueue{&a.local, &a.one, &a.all} }
+func (a *pendingAcks) queues() [3]*ackQueue { return [...]*ackQueue{&a.local, &a.leader, &a.all} }
 
 // len returns how many appends wait.
 func (a *pendingAcks) len() (n int) {

@@ -57,7 +57,8 @@ func diskRetention(l *message.Leadership, committed int64, now time.Time) log.Re
 func (r *retention) needsSweep(c stage.Context, l localLog, compacts bool) bool {
 	t := &l.leadership.Config
 	keepsAll := !compacts && !t.Remote.Enabled && (!t.CleanupDelete || t.RetentionMillis < 0 && t.RetentionBytes < 0)
-	if keepsAll || c.Now().Before(r.sweepDue) && !(r.awaitsArrival && isDiskShort(c)) {
+	isDue := !c.Now().Before(r.sweepDue) || (r.awaitsArrival && isDiskShort(c))
+	if keepsAll || !isDue {
 		return false
 	}
 	names, err := c.FS().List(l.carried.ID.Dir())

@@ -43,7 +43,7 @@ type setAsideDone struct {
 	file aside.File
 	// reverted is set if the reason is Leadership.SetAsideFirst.
 	reverted bool
-	// isOutdated is set if the file is that of an outdatedCopy.
+	// isOutdated is set if the file belongs to an outdatedCopy.
 	isOutdated bool
 	// damaged counts the offsets that the file lacks because they cannot be read.
 	damaged int64

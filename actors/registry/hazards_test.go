@@ -32,7 +32,7 @@ func TestAKeySchemaStaysWhileItsTopicHasRecords(t *testing.T) {
 				t.Fatalf("%s the check gives %+v, %v", when, verdict, err)
 			}
 			_, err = node.RegisterSchema(ctx, "orders-key", next(), -1, -1)
-			if (err != nil) != isRefused || isRefused && !strings.Contains(err.Error(), "--compatibility BACKWARD") {
+			if (err != nil) != isRefused || (isRefused && !strings.Contains(err.Error(), "--compatibility BACKWARD")) {
 				t.Fatalf("%s the registration gives %v", when, err)
 			}
 		}
@@ -48,13 +48,15 @@ func TestAKeySchemaStaysWhileItsTopicHasRecords(t *testing.T) {
 
 	all := kadm.Offsets{}
 	all.AddOffset("orders", 0, 1, -1)
-	if deleted, err := kadm.NewClient(cluster.NewClient()).DeleteRecords(ctx, all); err != nil || deleted.Error() != nil {
+	client := kadm.NewClient(cluster.NewClient())
+	if deleted, err := client.DeleteRecords(ctx, all); err != nil || deleted.Error() != nil {
 		t.Fatal(deleted, err)
 	}
 	expect(ctx, "after the record is deleted", false)
 
 	cluster.Write("orders", kgo.KeyStringRecord("k", "v"))
-	if err := nodes[0].SetCompatibility(ctx, sr.SetCompatibility{Level: sr.CompatBackward}, "orders-key")[0].Err; err != nil {
+	backward := sr.SetCompatibility{Level: sr.CompatBackward}
+	if err := nodes[0].SetCompatibility(ctx, backward, "orders-key")[0].Err; err != nil {
 		t.Fatal(err)
 	}
 	expect(ctx, "with a level", false)

@@ -15,7 +15,7 @@ type group struct {
 	name     string
 	settings setting.Share
 	permit   permit.Permit
-	// claimFacts are those of the last request for a removal.
+	// claimFacts were noted at the last request for a removal.
 	claimFacts claimFacts
 	// state is nil until the group's first fetch has found its start offset.
 	state *delivery.Queue

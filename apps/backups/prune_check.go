@@ -67,7 +67,7 @@ func (p *pruning) checkSuccessor(newest, oldest string) error {
 	return errors.Join(notWhole(v.Damage[0]), err)
 }
 
-// objectNames returns those of a backup's objects.
+// objectNames returns the names of a backup's objects.
 func (p *pruning) objectNames(id string) (map[string]bool, error) {
 	c, err := backup.Finished.Read(p.store, id)
 	if err != nil {

@@ -82,7 +82,7 @@ func topicOfSubject(subject string) (topic string, found bool) {
 	return strings.CutSuffix(catalog.Unqualified(subject), "-value")
 }
 
-// versionsOf returns those of some versions that a topic uses. If a subject names no topic, only
+// versionsOf picks the versions that a topic uses. If a subject names no topic, only
 // the records show that.
 func (r *restoration) versionsOf(ctx context.Context, t *target, all []*catalog.Version) ([]*catalog.Version, error) {
 	var used []*catalog.Version
@@ -98,8 +98,8 @@ func (r *restoration) versionsOf(ctx context.Context, t *target, all []*catalog.
 		return used, nil
 	}
 	err := r.scanTopic(ctx, t.saved, func(b record.Batch) {
-		for one, err := range record.All(b, fetchBytes) {
-			for _, data := range [][]byte{one.Key, one.Value} {
+		for stored, err := range record.All(b, fetchBytes) {
+			for _, data := range [][]byte{stored.Key, stored.Value} {
 				if id, _, ok := wire.Cut(data); err == nil && ok && doubtful[id.ID] != nil {
 					used = append(used, doubtful[id.ID])
 					delete(doubtful, id.ID)

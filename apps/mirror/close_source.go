@@ -39,7 +39,7 @@ func (p *promoter) closeSource(ctx context.Context, topics []promotion.Topic) {
 	}
 }
 
-// closeTopics marks topics as promoted to another cluster. It returns those that may lack the mark,
+// closeTopics marks topics as promoted to another cluster. It returns any that may lack the mark,
 // and the first error.
 func (c *cluster) closeTopics(ctx context.Context, names []string, target string) (open []string, first error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -57,9 +57,9 @@ func (c *cluster) closeTopics(ctx context.Context, names []string, target string
 			first = cmp.Or(first, err)
 			continue
 		}
-		for _, one := range r.Resources {
-			if err := fault.OfResponse(one.ErrorCode, one.ErrorMessage); err != nil {
-				open = append(open, one.ResourceName)
+		for _, result := range r.Resources {
+			if err := fault.OfResponse(result.ErrorCode, result.ErrorMessage); err != nil {
+				open = append(open, result.ResourceName)
 				first = cmp.Or(first, err)
 			}
 		}

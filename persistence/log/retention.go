@@ -87,7 +87,7 @@ func (l *Log) expired(r Retention, now time.Time) (n int, err error) {
 			return i, nil
 		}
 		bytes -= p.size
-		if p.next <= l.start || r.Bytes >= 0 && bytes >= r.Bytes {
+		if p.next <= l.start || (r.Bytes >= 0 && bytes >= r.Bytes) {
 			continue
 		}
 		if r.Age < 0 || r.Hold.Keeps(p.next) {

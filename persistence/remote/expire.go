@@ -24,7 +24,7 @@ type Limits struct {
 // expire reports whether all objects of the first entry of a tier with so many bytes expire.
 func (l Limits) expire(e Entry, bytes int64) bool {
 	isOld := e.AgeMillis < l.BeforeMillis && !l.Hold.Keeps(e.Next)
-	return e.Next <= l.Start || isOld || l.KeepBytes >= 0 && bytes-e.Bytes >= l.KeepBytes
+	return e.Next <= l.Start || isOld || (l.KeepBytes >= 0 && bytes-e.Bytes >= l.KeepBytes)
 }
 
 // Expire returns the next version of a tier, without its oldest records. It writes nothing. m is

@@ -86,7 +86,8 @@ func TestRetentionPassesALostRangeOnlyInItsTime(t *testing.T) {
 	for _, name := range names[3:] {
 		delete(p.store.objects, name)
 	}
-	if _, _, err := Expire(p.store, &p.tier, p.salvage(), Limits{Start: 4, BeforeMillis: -1, KeepBytes: -1}); !IsDamaged(err) {
+	fromFour := Limits{Start: 4, BeforeMillis: -1, KeepBytes: -1}
+	if _, _, err := Expire(p.store, &p.tier, p.salvage(), fromFour); !IsDamaged(err) {
 		t.Errorf("a start within the range gives %v", err)
 	}
 	p.uploadMore(1)

@@ -67,7 +67,9 @@ func (c cluster) awaitChecks(topic string) {
 func (c cluster) commit(group, topic string, at int64) {
 	offsets := kadm.Offsets{}
 	offsets.AddOffset(topic, 0, at, -1)
-	wait.Until(c.t, patience, "the commit", func() bool { return c.admin.CommitAllOffsets(c.ctx, group, offsets) == nil })
+	wait.Until(c.t, patience, "the commit", func() bool {
+		return c.admin.CommitAllOffsets(c.ctx, group, offsets) == nil
+	})
 }
 
 func TestAnOldTimestampLosesNoRecord(t *testing.T) {

@@ -211,7 +211,8 @@ func TestStreamsArePromotedExactly(t *testing.T) {
 	a.consume("ORDERS", "audit", 2)
 	a.must(a.stream("ORDERS").DeleteMsg(a.limited(), 1))
 	b.troupe("mirror promote m --yes")
-	if _, err := a.js.Publish(a.limited(), "orders.new", nil); err == nil || !strings.Contains(err.Error(), "has moved") {
+	if _, err := a.js.Publish(a.limited(), "orders.new", nil); err == nil ||
+		!strings.Contains(err.Error(), "has moved") {
 		t.Errorf("a publish at the source gives %v", err)
 	}
 	b.expect("ORDERS", b.messages("ORDERS"), "2b 3c 5e")

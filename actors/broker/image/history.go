@@ -16,7 +16,7 @@ func (p *Partition) HistoryEpoch() int32 {
 	return epoch
 }
 
-// HistoryEpoch returns that of a partition, and an epoch that no leader has if the partition is
+// HistoryEpoch returns a partition's epoch, and one that no leader has if the partition is
 // unknown. The image may be nil.
 func (i *Image) HistoryEpoch(id message.PartitionID) int32 {
 	if i == nil {

@@ -28,5 +28,6 @@ func (i *Image) HasChosenQueue(topic string) bool {
 // EndsHolds reports whether a disk is so short of space that the safeguards keep no old records.
 // Deleted topics are purged first, unless it is full. The image may be nil.
 func (i *Image) EndsHolds(isFull bool, shortfall int64) bool {
-	return isFull || shortfall > 0 && (i == nil || i.DeletedPartitionCount() == 0)
+	canPurge := i != nil && i.DeletedPartitionCount() > 0
+	return isFull || (shortfall > 0 && !canPurge)
 }

@@ -29,7 +29,8 @@ func TestATopicWithTheDefaultFactorGrowsWithItsCluster(t *testing.T) {
 	c.join("-")
 	c.wait(2 * settleSeconds)
 	c.wantCounts(50, nodeRepairsMax, nodeRepairsMax)
-	if least := c.image.MinInSync(c.image.Topic("t"), c.first(), c.image.Layers(1, setting.Values{})); least.Replicas != 1 {
+	least := c.image.MinInSync(c.image.Topic("t"), c.first(), c.image.Layers(1, setting.Values{}))
+	if least.Replicas != 1 {
 		t.Errorf("during the copy a write needs %d replicas", least.Replicas)
 	}
 	c.run(settleSeconds)

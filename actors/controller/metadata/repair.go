@@ -100,8 +100,8 @@ func (r *RepairRacks) reviewMoves(t *task, isEnabled bool) (cancelled int) {
 		topic, p := t.image().Partition(id)
 		// A new replica that is in sync or eligible may be one of few with acknowledged records.
 		isNeeded := len(intersect(p.Adding, slices.Concat(p.ISR, p.ELR, p.LastKnownELR))) > 0
-		helps := isGrowing(p) || isEnabled && improvesRacks(t.image(), p)
-		if isNeeded || helps && !slices.ContainsFunc(p.Adding, r.nodes.isLost) {
+		helps := isGrowing(p) || (isEnabled && improvesRacks(t.image(), p))
+		if isNeeded || (helps && !slices.ContainsFunc(p.Adding, r.nodes.isLost)) {
 			continue
 		}
 		origin := except(p.Replicas, p.Adding...)

@@ -75,7 +75,7 @@ type NodeQueues struct {
 
 // isFlooded reports whether the stream is to queue no more messages. None overtakes the overflow.
 func (p *Publisher[R]) isFlooded(q NodeQueues) bool {
-	return p.overflow.bytes > 0 || p.queued >= QueuedMin && q.Others+p.queued >= q.Max
+	return p.overflow.bytes > 0 || (p.queued >= QueuedMin && q.Others+p.queued >= q.Max)
 }
 
 // QueueEnd returns the position after the last entry of the queue.

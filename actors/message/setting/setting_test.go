@@ -186,7 +186,8 @@ func TestGroupsHoldOnlyTheBuiltInRetention(t *testing.T) {
 		}
 	}
 	off := TopicFrom(nil, Layers{Static: NewValues(map[string]string{Safeguards: "false"})})
-	if off.HeldByGroups || off.AgesByArrival || TopicFrom(map[string]string{"retention.ms": "1"}, Layers{}).HeldByGroups {
+	own := TopicFrom(map[string]string{"retention.ms": "1"}, Layers{})
+	if off.HeldByGroups || off.AgesByArrival || own.HeldByGroups {
 		t.Error("a hold applies without safeguards, or to a topic's own retention")
 	}
 }

@@ -44,7 +44,8 @@ func TestHazards(t *testing.T) {
 		{"a precision grows", "orders-value", []Proposal{decimal(9, 2), decimal(12, 2)}, nil, ""},
 		{"a type's own subject", "orders-shop.Order", []Proposal{decimal(9, 2), decimal(9, 4)}, nil, "scale"},
 		{"no such topic", "other-value", []Proposal{decimal(9, 2), decimal(9, 4)}, nil, ""},
-		{"a scale has changed before", "orders-value", []Proposal{decimal(9, 2), decimal(9, 4), decimal(12, 4)}, nil, ""},
+		{"a scale has changed before", "orders-value",
+			[]Proposal{decimal(9, 2), decimal(9, 4), decimal(12, 4)}, nil, ""},
 		{"numbers are swapped", "orders-value", []Proposal{protoMessage("int64 net = 1; int64 tax = 2;"),
 			protoMessage("int64 net = 2; int64 tax = 1;")}, nil, "changes its number"},
 		{"an old version is unreadable", "orders-value", []Proposal{plain, optional, required}, nil,
@@ -66,7 +67,7 @@ func TestHazards(t *testing.T) {
 				h.change(*c.before)
 			}
 			got, err := h.rules().FindHazard(c.subject, c.versions[last], topics)
-			if err != nil || (got == nil) != (c.harm == "") || got != nil && !strings.Contains(got.Harm, c.harm) {
+			if err != nil || (got == nil) != (c.harm == "") || (got != nil && !strings.Contains(got.Harm, c.harm)) {
 				t.Errorf("got %+v, %v; want %q", got, err, c.harm)
 			}
 			// The level alone accepts it.

@@ -49,7 +49,7 @@ func MayCopy(img *image.Image, l setting.Layers, topic, letters string) bool {
 	return true
 }
 
-// clients are those that an ACL is about.
+// clients describes whom an ACL is about.
 type clients struct{ principal, host string }
 
 var everybody = clients{"User:*", "*"}

@@ -31,6 +31,13 @@
   patterns:
     - 'troupe queue describe .* > settings: lost share\.edition$'
 
+- script: queues
+  reason: A share group without settings dropped failed jobs, and ran aborted ones.
+  patterns:
+    - 'troupe queue describe failing plain .* > share\.isolation\.level: "read_uncommitted" became "read_committed"$'
+    - 'troupe queue describe failing plain .* > errors\.deadletterqueue\.copy\.record\.enable: "false" became "true"$'
+    - 'troupe queue describe failing plain .* > errors\.deadletterqueue\.topic\.name: "" became "dlq\.plain"$'
+
 - script: in-place
   reason: An edition hid a queue's rules, which are ordinary settings now.
   patterns:
