@@ -16,6 +16,9 @@ func NewClientKey(host, clientID string) ClientKey {
 	return ClientKey(xxhash.Sum64String(host+"\x00"+clientID) | 1)
 }
 
+// FromEarliest is the offset of a first fetch at the start of a log that has old records.
+const FromEarliest int64 = -2
+
 // ReadPosition is where a client reads a partition, in a leader epoch.
 type ReadPosition struct {
 	Partition   PartitionID

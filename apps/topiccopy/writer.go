@@ -262,6 +262,7 @@ func (w *writer) warnOfLosses(state *checkpoint) {
 		o.Warn(lateForTombstones)
 	}
 	if count := w.checker.expired; count > 0 {
-		o.warnf("%s may soon delete %s older than its retention.ms", w.target.name, text.Plural(count, "record"))
+		o.warnf("%s may soon delete %s older than its retention.ms, unless Troupe's safeguards count from the arrival",
+			w.target.name, text.Plural(count, "record"))
 	}
 }

@@ -61,8 +61,9 @@ func (s *recordSender) importJSON(ctx context.Context, in io.Reader, files []str
 	from, err := im.Run(ctx, in, files, func(r *kgo.Record, from recordfile.Origin) bool {
 		if millis := r.Timestamp.UnixMilli(); !hasWarned && s.limits.expires(millis) {
 			hasWarned = true
-			printEscaped(p.wait.out, "troupe: warning: %s is from %s, so retention may soon delete it: "+
-				"check the retention.ms of %s\n", from.String(), r.Timestamp.UTC().Format(time.RFC3339), s.topic)
+			printEscaped(p.wait.out, "troupe: warning: %s is from %s, so retention may soon delete it, unless Troupe's "+
+				"safeguards count from its arrival: check the retention.ms of %s\n",
+				from.String(), r.Timestamp.UTC().Format(time.RFC3339), s.topic)
 		}
 		if im.IsToOnePartition {
 			r.Partition = p.partition

@@ -73,13 +73,36 @@ func (k *committedOffsets) storeFirstFetches(now time.Time, m *message.GroupStar
 		return
 	}
 	for _, p := range m.Positions {
+		if p.Offset == message.FromEarliest && o.earliestTenure != p.Tenure {
+			k.startAtEarliest(now, o, p.Tenure)
+		}
+	}
+	for _, p := range m.Positions {
 		t := k.image.TopicByID(p.Partition.Topic)
 		if t == nil {
 			continue
 		}
+		if p.Tenure == o.earliestTenure {
+			p.Offset = 0
+		}
 		was, isKnown := o.offsets[t.Name][p.Partition.Index]
 		if isLower := was.start == firstFetch && p.Offset < was.offset; isLower || !isKnown {
 			k.storeStart(now, o, t, p, firstFetch)
+		}
+	}
+}
+
+// startAtEarliest moves the starts of a member that resets to the earliest offset. Any higher one
+// is the fetch of another consumer with its host and client ID, and would make it skip records.
+func (k *committedOffsets) startAtEarliest(now time.Time, o *Group, tenure int32) {
+	o.earliestTenure = tenure
+	for _, topic := range o.offsetTopics() {
+		t := k.image.Topic(topic)
+		for _, p := range o.offsetPartitions(topic) {
+			is := o.offsets[topic][p]
+			if isOwn := is.start == firstFetch && is.tenure == tenure; t != nil && isOwn && is.offset > 0 {
+				k.storeStart(now, o, t, message.ReadPosition{Partition: t.PartitionID(p), Tenure: tenure}, firstFetch)
+			}
 		}
 	}
 }

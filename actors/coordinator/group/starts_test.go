@@ -268,3 +268,22 @@ func TestOffsetsLastAsLongAsTheirRecords(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherReaderGivesAnEarliestGroupNoLaterStart(t *testing.T) {
+	for _, order := range [][]int{{0, 1}, {1, 0}} {
+		w := newSafeWorld(t, 2)
+		w.restartMember()
+		w.ask(&message.FetchOffsets{Group: "g", MemberEpoch: -1, Client: memberClient,
+			Topics: []message.TopicPartitions{{Topic: "t", Partitions: w.partitions()}}})
+		watched := w.asks[0].Message.(*message.WatchFirstFetches).Partitions
+		w.asks = nil
+		watched[0].Offset = message.FromEarliest // the member, which has paused the other partition
+		watched[1].Offset = 10
+		for _, i := range order {
+			w.ask(&message.GroupStarted{Group: "g", Positions: watched[i : i+1]})
+		}
+		w.commitAt(0, 5)
+		w.restartMember()
+		w.wantOffsets(memberClient, 50, 5, 0)
+	}
+}

@@ -35,6 +35,8 @@ type Group struct {
 	// metadata with which they were last compared.
 	assigned      []assignedTopic
 	assignedCheck int64
+	// earliestTenure is the last tenure in which a member began at the earliest offset.
+	earliestTenure int32
 	// consumerGroup is nil for a classic group. Otherwise there are no classic members.
 	consumerGroup *consumerGroup
 	// delegate has the members of a share group or a streams group. It is nil for other types.
