@@ -204,13 +204,6 @@ func flag(b record.Batch, a record.Attributes) {
 	b.UpdateChecksum()
 }
 
-func stamp(b record.Batch, base, largest int64) {
-	for i := range 8 {
-		b[27+i], b[35+i] = byte(uint64(base)>>(56-8*i)), byte(uint64(largest)>>(56-8*i))
-	}
-	b.UpdateChecksum()
-}
-
 // TestLogAppendTime checks that the broker sets the time and the attribute of a LogAppendTime topic
 // in the batch's header, and returns the time (S20). A retry gets the original timestamp (S21).
 func TestLogAppendTime(t *testing.T) {

@@ -218,7 +218,7 @@ func (e *topicEditor) grow(ctx context.Context, partitions int) error {
 		if errors.Is(all.Error(), kerr.InvalidPartitions) { // it has them already
 			return nil
 		}
-		if strings.Contains(all[e.before.Topic].ErrMessage, "partitions.fixed=false") { // the refusal's remedy
+		if strings.Contains(all[e.before.Topic].ErrMessage, "partitions.fixed=false") {
 			err = e.set(ctx, map[string]*string{"partitions.fixed": new("false")})
 			return cmp.Or(err, errors.New("partitions.fixed=false is not in force yet"))
 		}
