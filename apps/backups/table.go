@@ -100,12 +100,20 @@ func (t *table) addOffsets(groups map[string][]backup.Offset, find func(topic st
 		if err := cmp.Or(k.ReadFrom([]byte(key)), v.ReadFrom(r.value)); err != nil {
 			return fmt.Errorf("offset %d has no committed offset: %w", r.offset, err)
 		}
-		if p := find(k.Topic, k.Partition); p != nil {
+		if p := find(k.Topic, k.Partition); p != nil && !isStart(&v) {
 			groups[k.Group] = append(groups[k.Group],
 				backup.Offset{Topic: k.Topic, Partition: k.Partition, Offset: min(v.Offset, p.Tier.End), Metadata: []byte(v.Metadata)})
 		}
 	}
 	return nil
+}
+
+// isStart reports whether an offset record is a group's start, and no commit. The coordinator of
+// groups marks those with a tag.
+func isStart(v *kmsg.OffsetCommitValue) (has bool) {
+	const startTag = 10_001
+	v.UnknownTags.Each(func(tag uint32, _ []byte) { has = has || tag == startTag })
+	return has
 }
 
 func sortedGroups(groups map[string][]backup.Offset) (all []backup.Group) {
