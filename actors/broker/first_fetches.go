@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 const (
@@ -50,6 +51,19 @@ type fetchWatch struct {
 	tenure int32
 	lowest int64
 	end    time.Time
+	// earliest is the log start, if the log had records when the watch began; otherwise -1. The
+	// member asks for its position later, so a reset to the end gives it a higher one.
+	earliest int64
+}
+
+// earliestOf returns fetchWatch.earliest for a partition of this node.
+func earliestOf(c stage.Context, id message.PartitionID) int64 {
+	if view, isOpen := c.Published(message.PartitionAt(c.Self().Node, id)).(logview.View); isOpen {
+		if b := view.Bounds(); b.Start() < b.LastStableOffset {
+			return b.Start()
+		}
+	}
+	return -1
 }
 
 // watch begins the watches for a member. Beyond the limits, the member gets none.
@@ -64,7 +78,8 @@ func (f *firstFetches) watch(c stage.Context, m *message.WatchFirstFetches) {
 		if f.bytes >= fetchWatchesBytesMax || len(f.byReader[reader]) >= watchesPerReaderMax {
 			continue
 		}
-		w := &fetchWatch{reader, group, p.Tenure, math.MaxInt64, c.Now().Add(firstFetchWait)}
+		w := &fetchWatch{reader: reader, group: group, tenure: p.Tenure, lowest: math.MaxInt64,
+			end: c.Now().Add(firstFetchWait), earliest: earliestOf(c, p.Partition)}
 		f.all = append(f.all, w)
 		f.byReader[reader] = append(f.byReader[reader], w)
 		f.bytes += fetchWatchBytes + len(m.Group)
@@ -89,8 +104,12 @@ func (f *firstFetches) report(c stage.Context, m *message.FirstFetches) {
 				groups = append(groups, w.group)
 			}
 			w.lowest = p.Offset
-			p.Tenure = w.tenure
-			started[w.group] = append(started[w.group], p)
+			at := p
+			at.Tenure = w.tenure
+			if at.Offset == w.earliest {
+				at.Offset = message.FromEarliest
+			}
+			started[w.group] = append(started[w.group], at)
 		}
 	}
 	for _, g := range groups {

@@ -16,7 +16,8 @@ func NewClientKey(host, clientID string) ClientKey {
 	return ClientKey(xxhash.Sum64String(host+"\x00"+clientID) | 1)
 }
 
-// FromEarliest is the offset of a first fetch at the start of a log that has old records.
+// FromEarliest is the offset, in GroupStarted, of a first fetch that cannot have followed a reset
+// to the end.
 const FromEarliest int64 = -2
 
 // ReadPosition is where a client reads a partition, in a leader epoch.

@@ -193,12 +193,8 @@ func (f *fetch) fetchPartition(c stage.Context, p *session.Partition) {
 	p.Result = f.readPartition(c, p)
 	if o := &p.Result; !p.HasBegun && o.Code == message.OK && !o.Opening && !o.Diverging {
 		p.HasBegun = true
-		at := message.ReadPosition{Partition: p.Metadata.ID, LeaderEpoch: p.Metadata.LeaderEpoch, Offset: from}
-		// Fresh records may have arrived after the client had asked for the end of an empty log.
-		if isOld := o.Unchecked != nil; isOld && from == o.Bounds.Start() {
-			at.Offset = message.FromEarliest
-		}
-		f.begun = append(f.begun, at)
+		f.begun = append(f.begun,
+			message.ReadPosition{Partition: p.Metadata.ID, LeaderEpoch: p.Metadata.LeaderEpoch, Offset: from})
 	}
 	f.sendAwayAtEnd(c, p)
 	f.bytes += p.Result.Slice.Bytes

@@ -129,7 +129,7 @@ func (r *offsetReader) watchFirstFetches(fetch *heldFetch, answer *message.Offse
 	}
 }
 
-// logStartAsk refers to the request for the log start of a partition that a group starts there.
+// logStartAsk refers to the request for the log start of a partition in which a group has a start.
 type logStartAsk struct {
 	fetch *heldFetch
 	at    groupPartition
@@ -137,13 +137,13 @@ type logStartAsk struct {
 	order int64
 }
 
-// findLogStarts asks the leaders where the partitions begin that the reader starts at the
-// beginning. Below the log start, a client would go to the end.
+// findLogStarts asks the leaders where those partitions begin for which the reader gets a start.
+// Below the log start, a client would go to the end.
 func (r *offsetReader) findLogStarts(fetch *heldFetch, answer *message.OffsetsFetched) {
 	for _, t := range answer.Topics {
 		for _, f := range t.Offsets {
 			is := r.group.offsets[t.Topic][f.Partition]
-			if f.Offset < 0 || is.start != youngPartition {
+			if f.Offset < 0 || is.start == noStart {
 				continue
 			}
 			id, p := r.cluster.Partition(t.Topic, f.Partition)
@@ -159,12 +159,12 @@ func (r *offsetReader) findLogStarts(fetch *heldFetch, answer *message.OffsetsFe
 	}
 }
 
-// logStartFound moves a start to the log start. That is not stored, since every fetch asks again.
+// logStartFound moves a start up to the log start. That is not stored: every fetch asks again.
 func (k *committedOffsets) logStartFound(ask logStartAsk, answer any) {
 	m, _ := answer.(*message.EpochStartFound)
 	if o, at := k.byName[ask.at.group], ask.at; o != nil && m != nil && m.Code == message.OK {
-		if is := o.offsets[at.topic][at.partition]; is.start == youngPartition && is.order == ask.order {
-			is.offset = m.Offset
+		if is := o.offsets[at.topic][at.partition]; is.start != noStart && is.order == ask.order {
+			is.offset = max(is.offset, m.Offset)
 			o.setOffset(at.topic, at.partition, is)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 // start in the place of the missing commit, and only the partition's owner gets it.
 //
 // A start is stored like a commit, so it follows its topic, is rewound, deleted and expired in the
-// same way, and the first commit replaces it.
+// same way, and the first commit replaces it. Its reader gets no less than the log start.
 
 // startKind distinguishes the starts of a group from its commits. The log holds these numbers.
 type startKind uint8
@@ -29,7 +29,7 @@ const (
 	// group has committed anything.
 	firstFetch
 	// youngPartition is the beginning of a partition that is younger than the subscription, or whose
-	// offset may be lost. It follows the log start.
+	// offset may be lost.
 	youngPartition
 )
 

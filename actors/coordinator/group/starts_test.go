@@ -287,3 +287,13 @@ func TestAnotherReaderGivesAnEarliestGroupNoLaterStart(t *testing.T) {
 		w.wantOffsets(memberClient, 50, 5, 0)
 	}
 }
+
+func TestAStartFollowsRetention(t *testing.T) {
+	w := newSafeWorld(t, 2)
+	w.restartMember()
+	w.wantOffsets(memberClient, 40, -1, -1)
+	w.commitAt(0, 45)
+	w.logStart = 42
+	w.restartMember()
+	w.wantOffsets(memberClient, 60, 45, 42)
+}
