@@ -166,12 +166,8 @@ type followerRead struct {
 
 // arrivalOfOld returns ReplicaFetched.ArrivedBy for the batches of the segment with an offset.
 func arrivalOfOld(v logview.View, offset int64, now time.Time) int64 {
-	log := v.(logview.InspectableView)
-	if log.IsFresh(offset, now) {
-		return 0
-	}
-	at, err := log.ArrivedBy(offset)
-	if err != nil || now.Sub(at) < oldArrival {
+	at := logview.ArrivalOf(v, offset, now)
+	if now.Sub(at) < oldArrival {
 		return 0
 	}
 	return max(at.UnixMilli(), 0)

@@ -1,8 +1,6 @@
 package partition
 
 import (
-	"slices"
-
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
@@ -52,7 +50,7 @@ func (h *groupHold) limitRetention(
 		c.Log().Warn("deleting old records that a group may still need: the disk is short of space", h.describe(l)...)
 		return old, tier, false
 	}
-	if !h.isLogged && h.answer.Hold != nil {
+	if !h.isLogged {
 		h.isLogged = true
 		c.Log().Warn("old records are kept until a group has read them, or the disk is short", h.describe(l)...)
 	}
@@ -70,10 +68,9 @@ func (h *groupHold) refresh(c stage.Context, l localLog) (waits bool) {
 	case g.granted.purpose == forGroups:
 		h.answer = g.granted.held
 	}
-	isAsked := slices.ContainsFunc(g.asks, func(a *permitAsk) bool { return a.purpose == forGroups })
-	if h.answer == nil && !isAsked {
-		id := c.Ask(message.BrokerAt(c.Self().Node), &message.ReadGroupHold{Partition: l.carried.ID}, permitTimeout)
-		g.asks = append(g.asks, &permitAsk{id: id, purpose: forGroups, waiting: request{message: &message.Sweep{}}})
+	if h.answer == nil {
+		g.askForSweep(c, forGroups, message.BrokerAt(c.Self().Node), &message.ReadGroupHold{Partition: l.carried.ID},
+			permitTimeout)
 	}
 	return h.answer == nil
 }
@@ -81,9 +78,9 @@ func (h *groupHold) refresh(c stage.Context, l localLog) (waits bool) {
 func (h *groupHold) describe(l localLog) []any {
 	attributes := []any{"topic", l.leadership.TopicName, "partition", l.carried.ID.Index}
 	if held := h.answer.Hold; held != nil {
-		attributes = append(attributes, "group", held.Group, "offset", held.Offset)
+		return append(attributes, "group", held.Group, "offset", held.Offset)
 	}
-	return attributes
+	return append(attributes, "err", "a group coordinator has not answered")
 }
 
 // holdOf returns what an answer keeps. Without a complete one, that is every record.

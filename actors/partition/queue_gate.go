@@ -2,6 +2,7 @@ package partition
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -62,6 +63,19 @@ func (l localLog) hasQueues(c stage.Context) bool {
 }
 
 func (g *queueGate) idle() bool { return len(g.asks) == 0 && g.granted == nil }
+
+// askForSweep sends a request whose answer repeats the sweep, unless one of that purpose is open.
+// It returns when the open request was sent.
+func (g *queueGate) askForSweep(
+	c stage.Context, purpose permitPurpose, to message.Address, m any, timeout time.Duration,
+) time.Time {
+	if at := slices.IndexFunc(g.asks, func(a *permitAsk) bool { return a.purpose == purpose }); at >= 0 {
+		return g.asks[at].sentAt
+	}
+	g.asks = append(g.asks, &permitAsk{id: c.Ask(to, m, timeout), purpose: purpose, sentAt: c.Now(),
+		waiting: request{message: &message.Sweep{}}})
+	return c.Now()
+}
 
 // permit returns the offset below which the present message may remove records.
 func (g *queueGate) permit(purpose permitPurpose) (below int64, answered bool) {

@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -47,7 +46,8 @@ func (k *objectCheck) limitRetention(
 	_, isAnswered := g.permit(forObjects)
 	isStoreFailing := isAnswered
 	if !isAnswered {
-		sentAt := g.askStore(c, &message.CheckObjects{Partition: l.carried.ID, Tier: tier, From: first, Below: end})
+		sentAt := g.askForSweep(c, forObjects, message.UploaderAt(c.Self().Node),
+			&message.CheckObjects{Partition: l.carried.ID, Tier: tier, From: first, Below: end}, prepareTierTimeout)
 		isStoreFailing = c.Now().Sub(sentAt) >= fullDiskCheckWait
 	} else if m := g.granted.checked; m != nil && m.Err == nil {
 		k.noteAnswer(c, l, m)
@@ -65,14 +65,4 @@ func (k *objectCheck) noteAnswer(c stage.Context, l localLog, m *message.Objects
 			"topic", l.leadership.TopicName, "partition", l.carried.ID.Index, "offset", m.Below)
 	}
 	k.isLost = m.IsLost
-}
-
-// askStore sends a check unless another is under way, and returns when the open check was sent.
-func (g *queueGate) askStore(c stage.Context, m *message.CheckObjects) time.Time {
-	if at := slices.IndexFunc(g.asks, func(a *permitAsk) bool { return a.purpose == forObjects }); at >= 0 {
-		return g.asks[at].sentAt
-	}
-	g.asks = append(g.asks, &permitAsk{id: c.Ask(message.UploaderAt(c.Self().Node), m, prepareTierTimeout),
-		purpose: forObjects, sentAt: c.Now(), waiting: request{message: &message.Sweep{}}})
-	return c.Now()
 }

@@ -67,7 +67,7 @@ func (d *uploaderJobDone) upload(
 		return nil, err
 	}
 	if m.ByArrival {
-		b.ArrivalMillis = arrivalOf(m.View, b.Next()-1, now).UnixMilli()
+		b.ArrivalMillis = logview.ArrivalOf(m.View, b.Next()-1, now).UnixMilli()
 	}
 	name := remote.Name{Partition: m.Partition, Base: m.From, LeaderEpoch: m.LeaderEpoch, Version: before.OrZero().Version + 1, Nonce: nonce}
 	name = name.After(before)
@@ -79,16 +79,6 @@ func (d *uploaderJobDone) upload(
 		return nil, err
 	}
 	return &after, nil
-}
-
-// arrivalOf returns a time by which a record had arrived; now if the log knows no earlier one.
-func arrivalOf(v logview.View, offset int64, now time.Time) time.Time {
-	if log, isOnDisk := v.(logview.InspectableView); isOnDisk && !log.IsFresh(offset, now) {
-		if at, err := log.ArrivedBy(offset); err == nil {
-			return at
-		}
-	}
-	return now
 }
 
 // readBatches fills the builder from the log, and checks each batch.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/backup"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
@@ -108,11 +109,9 @@ func (t *table) addOffsets(groups map[string][]backup.Offset, find func(topic st
 	return nil
 }
 
-// isStart reports whether an offset record is a group's start, and no commit. The coordinator of
-// groups marks those with a tag.
+// isStart reports whether an offset record is a group's start, and no commit.
 func isStart(v *kmsg.OffsetCommitValue) (has bool) {
-	const startTag = 10_001
-	v.UnknownTags.Each(func(tag uint32, _ []byte) { has = has || tag == startTag })
+	v.UnknownTags.Each(func(tag uint32, _ []byte) { has = has || tag == protocol.StartTag })
 	return has
 }
 

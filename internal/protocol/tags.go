@@ -57,6 +57,9 @@ const (
 	MirroringTag = 10_401
 )
 
+// StartTag marks a value in `__consumer_offsets` that is a group's start, and no commit.
+const StartTag = 10_001
+
 // CopyTag asks Metadata which topics are read-only copies. Each has the name of its mirror.
 const CopyTag = 10_001
 

@@ -29,8 +29,8 @@ const (
 	topicIDValueVersion = 4
 	// expiresTag has the time of expiry in version 4, which has no field for it.
 	expiresTag = 10_000
-	// startTag has the startKind of a record that is no commit, and partitionsTag offset.partitions.
-	startTag, partitionsTag = 10_001, 10_002
+	// partitionsTag has offset.partitions. protocol.StartTag, before it, has the startKind.
+	partitionsTag = 10_002
 )
 
 // recordVersion is the version for the offset's value.
@@ -54,7 +54,7 @@ func offsetRecord(group, topic string, partition int32, is *offset) Record {
 			value.UnknownTags.Set(expiresTag, binary.BigEndian.AppendUint64(nil, uint64(is.expireTime)))
 		}
 		if is.start != noStart {
-			value.UnknownTags.Set(startTag, []byte{byte(is.start)})
+			value.UnknownTags.Set(protocol.StartTag, []byte{byte(is.start)})
 		}
 		if is.partitions > 0 {
 			value.UnknownTags.Set(partitionsTag, binary.BigEndian.AppendUint32(nil, uint32(is.partitions)))
@@ -137,7 +137,7 @@ func (k *committedOffsets) replayOffset(now time.Time, r Record) error {
 	if expires, _ := protocol.Field(&v.UnknownTags, expiresTag); len(expires) == 8 {
 		is.expireTime = int64(binary.BigEndian.Uint64(expires))
 	}
-	if kind, _ := protocol.Field(&v.UnknownTags, startTag); len(kind) == 1 {
+	if kind, _ := protocol.Field(&v.UnknownTags, protocol.StartTag); len(kind) == 1 {
 		is.start = startKind(kind[0])
 	}
 	if count, _ := protocol.Field(&v.UnknownTags, partitionsTag); len(count) == 4 {
