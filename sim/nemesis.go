@@ -211,20 +211,8 @@ func (n *nemesis) inject(f Fault) {
 		t.Net.CutAll()
 	case Throttle:
 		n.throttle(h, duration)
-	case Full:
-		n.fillDisk(h, int64(f.Amount), duration)
-	case ReadOnly:
-		h.diskErrored = true
-		n.failDisk(h)
-		h.Disk.SetReadOnly(true)
-		n.later(duration, func() { h.Disk.SetReadOnly(false) })
-	case Slow, Hung:
-		h.Slow(float64(f.Amount))
-		n.later(duration, func() { h.Slow(t.scenario.Disk.Slow) })
-	case Budget:
-		n.limitDisk(h, f)
-	case SyncError, SyncDirError, WriteError, ShortWrite, ReadError:
-		n.breakDisk(h, f)
+	case Full, ReadOnly, Slow, Hung, Budget, SyncError, SyncDirError, WriteError, ShortWrite, ReadError:
+		n.injectIntoDisk(h, f, duration)
 	case Descriptors, Memory:
 		n.causeShortage(h, f, duration)
 	case StoreDown, StoreFlaky, StoreSlow:
@@ -237,6 +225,26 @@ func (n *nemesis) inject(f Fault) {
 		n.setRack(h, duration)
 	default:
 		n.breakLinks(h, f, duration)
+	}
+}
+
+// injectIntoDisk makes the disk of a running node fill up, slow down or fail.
+func (n *nemesis) injectIntoDisk(h *host, f Fault, duration time.Duration) {
+	switch f.Kind {
+	case Full:
+		n.fillDisk(h, int64(f.Amount), duration)
+	case ReadOnly:
+		h.diskErrored = true
+		n.failDisk(h)
+		h.Disk.SetReadOnly(true)
+		n.later(duration, func() { h.Disk.SetReadOnly(false) })
+	case Slow, Hung:
+		h.Slow(float64(f.Amount))
+		n.later(duration, func() { h.Slow(n.trial.scenario.Disk.Slow) })
+	case Budget:
+		n.limitDisk(h, f)
+	default:
+		n.breakDisk(h, f)
 	}
 }
 

@@ -169,16 +169,8 @@ func (s *Stream) handle(c stage.Context) {
 		s.advance(c)
 	case *message.Appended:
 		s.appended(c, m)
-	case *message.ReadStream:
-		s.readStream(c, m)
-	case *message.StreamRead:
-		s.streamRead(c, m)
-	case *checkCopiers:
-		s.checkCopiers(c)
-	case *readUpstream:
-		if s.upstreams.next(c, m.upstream, s.publisher.HasCopies) {
-			s.queueCopies(c, m.upstream)
-		}
+	case *message.ReadStream, *message.StreamRead, *checkCopiers, *readUpstream:
+		s.handleCopy(c)
 	case *followed:
 		s.followed(c, m)
 	case *message.LogChanged, *indexOpened, *indexSaved, *message.AwaitStreamIndex, *message.ReadStreamIndex, *indexPartRead, *indexPartWritten:
@@ -222,6 +214,22 @@ func (s *Stream) handle(c stage.Context) {
 		s.carried.memory.held.Set("", 0)
 	default:
 		c.Unhandled()
+	}
+}
+
+// handleCopy dispatches the messages by which sources and mirrors copy a stream.
+func (s *Stream) handleCopy(c stage.Context) {
+	switch m := c.Message().(type) {
+	case *message.ReadStream:
+		s.readStream(c, m)
+	case *message.StreamRead:
+		s.streamRead(c, m)
+	case *checkCopiers:
+		s.checkCopiers(c)
+	case *readUpstream:
+		if s.upstreams.next(c, m.upstream, s.publisher.HasCopies) {
+			s.queueCopies(c, m.upstream)
+		}
 	}
 }
 

@@ -4,7 +4,8 @@ package message
 // a node that does not lead the metadata quorum forwards the request. The controller checks names,
 // counts and configs.
 //
-// A new request gets a tag in wire.go and a row in actors/controller/metadata/requests.go.
+// A new request gets a tag in wire_tags.go, and rows in wire_table.go and in
+// actors/controller/metadata/requests.go.
 
 // Problem is a Kafka error code with its message. The zero Problem is success.
 type Problem struct {

@@ -127,11 +127,11 @@ func TestEveryWireMessageRoundTrips(t *testing.T) {
 // TestEveryWireMessageHasItsTag compares the constants, the table and the types: each type with a
 // method tag is what the table creates for its tag.
 func TestEveryWireMessageHasItsTag(t *testing.T) {
-	source, err := os.ReadFile("wire.go")
+	source, err := os.ReadFile("wire_tags.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	file, err := parser.ParseFile(token.NewFileSet(), "wire.go", source, 0)
+	file, err := parser.ParseFile(token.NewFileSet(), "wire_tags.go", source, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,20 +29,14 @@ func (p *Partition) dispatch(c stage.Context) {
 		*message.ReplicaFetch, *message.FollowerDiskFull, *message.RepairFetch, *message.WriteTxnMarker,
 		*message.RestoreBatches, *message.MirrorBatches, *abortMirrored, *message.RefillFetch:
 		p.handleRequest(c, request{c.Caller(), m})
-	case *message.FindEpochStart:
-		p.epochStartRequested(c, m)
+	case *message.FindEpochStart, *message.ReadHighWatermark, *message.ReadLogStart, *message.DescribeFollowers:
+		p.receiveQuery(c)
 	case *message.AppendRefused:
 		p.carried.refused.Note(m.Header, m.Code, cmp.Or(m.Message, refusalReasons[m.Code]), c.Now())
 	case *evictProducers:
 		if p.phase == open {
 			p.producers.limit(p.localLog(), &p.replica).evict(c, m.Allowance)
 		}
-	case *message.ReadHighWatermark:
-		p.readHighWatermark(c)
-	case *message.ReadLogStart:
-		c.Answer(c.Caller(), &message.LogStartRead{Offset: p.knownLogStart()})
-	case *message.DescribeFollowers:
-		c.Answer(c.Caller(), &message.FollowersDescribed{Followers: p.replica.Lags(c.Now())})
 	case *message.TxnVerified, *message.CoordinatorInactive, *retryVerifyTxn, *message.TxnOutcomeFound,
 		*message.TxnMarkerWritten, *retryDoubtfulTxn:
 		p.receiveVerification(c)
@@ -109,6 +103,25 @@ func (p *Partition) dispatch(c stage.Context) {
 		stage.HandleFailure(c, p)
 	default:
 		c.Unhandled()
+	}
+}
+
+// receiveQuery answers the requests that only read the replica's state. Of these, only the start of
+// an epoch needs the open log.
+func (p *Partition) receiveQuery(c stage.Context) {
+	switch m := c.Message().(type) {
+	case *message.FindEpochStart:
+		if m.Epoch == message.BeforeAllEpochs && m.LeaderEpoch == message.BeforeAllEpochs {
+			c.Answer(c.Caller(), &message.EpochStartFound{Offset: p.knownLogStart()})
+		} else {
+			p.handleRequest(c, request{c.Caller(), m})
+		}
+	case *message.ReadHighWatermark:
+		p.readHighWatermark(c)
+	case *message.ReadLogStart:
+		c.Answer(c.Caller(), &message.LogStartRead{Offset: p.knownLogStart()})
+	case *message.DescribeFollowers:
+		c.Answer(c.Caller(), &message.FollowersDescribed{Followers: p.replica.Lags(c.Now())})
 	}
 }
 

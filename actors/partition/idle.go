@@ -116,12 +116,3 @@ func (p *Partition) knownLogStart() int64 {
 	}
 	return p.recovered.LogStart
 }
-
-// epochStartRequested answers a request for the log start at once. Others need the open log.
-func (p *Partition) epochStartRequested(c stage.Context, m *message.FindEpochStart) {
-	if m.Epoch == message.BeforeAllEpochs && m.LeaderEpoch == message.BeforeAllEpochs {
-		c.Answer(c.Caller(), &message.EpochStartFound{Offset: p.knownLogStart()})
-		return
-	}
-	p.handleRequest(c, request{c.Caller(), m})
-}

@@ -74,6 +74,42 @@ func (d *Draft) apply(r message.MetadataRecord) error {
 	switch r := r.(type) {
 	case *message.ClusterRecord:
 		d.image.Cluster = r.ID
+	case *message.TopicRecord, *message.PartitionRecord, *message.TierRecord, *message.FormerTierRecord,
+		*message.RestoreRecord, *message.TopicRemoved, *message.TopicNameRecord, *message.IDNameRecord,
+		*message.ShortLivedRecord, *message.AwaitsReplicasRecord:
+		return d.applyToTopic(r)
+	case *message.BrokerRecord, *message.FenceRecord, *message.DirectoryRecord, *message.DrainRecord,
+		*message.BrokerRemoved, *message.ProbationRecord:
+		return d.applyToBroker(r)
+	case *message.MirrorRecord, *message.FormerMirrorRecord, *message.MirrorCutRecord,
+		*message.MirroredTopicRecord, *message.MirroredPartitionRecord:
+		return d.applyToMirror(r)
+	case *message.DeletionClockRecord:
+		d.image.deletionClock = r.Millis
+	case *message.ConfigRecord:
+		d.setConfig(r)
+	case *message.FeatureRecord:
+		d.setFeature(r)
+	case *message.ProducerIDsRecord:
+		d.image.nextProducerID = r.Next
+	case *message.NodeIDsRecord:
+		d.image.nextNodeID = r.Next
+	case *message.ACLRecord:
+		d.setACL(r)
+	case *message.SCRAMRecord:
+		d.setCredential(r)
+	case *message.QuotaRecord:
+		d.setQuota(r)
+	case *message.DelegationTokenRecord:
+		d.setDelegationToken(r)
+	default:
+		return fmt.Errorf("unknown type of record")
+	}
+	return nil
+}
+
+func (d *Draft) applyToTopic(r message.MetadataRecord) error {
+	switch r := r.(type) {
 	case *message.TopicRecord:
 		return d.makeTopic(r)
 	case *message.PartitionRecord:
@@ -94,10 +130,12 @@ func (d *Draft) apply(r message.MetadataRecord) error {
 		return d.setShortLived(r)
 	case *message.AwaitsReplicasRecord:
 		return d.setAwaitsReplicas(r)
-	case *message.DeletionClockRecord:
-		d.image.deletionClock = r.Millis
-	case *message.ConfigRecord:
-		d.setConfig(r)
+	}
+	return nil
+}
+
+func (d *Draft) applyToBroker(r message.MetadataRecord) error {
+	switch r := r.(type) {
 	case *message.BrokerRecord:
 		d.registerBroker(r)
 	case *message.FenceRecord:
@@ -112,20 +150,12 @@ func (d *Draft) apply(r message.MetadataRecord) error {
 		d.listProbations()
 	case *message.ProbationRecord:
 		return d.setProbation(r)
-	case *message.FeatureRecord:
-		d.setFeature(r)
-	case *message.ProducerIDsRecord:
-		d.image.nextProducerID = r.Next
-	case *message.NodeIDsRecord:
-		d.image.nextNodeID = r.Next
-	case *message.ACLRecord:
-		d.setACL(r)
-	case *message.SCRAMRecord:
-		d.setCredential(r)
-	case *message.QuotaRecord:
-		d.setQuota(r)
-	case *message.DelegationTokenRecord:
-		d.setDelegationToken(r)
+	}
+	return nil
+}
+
+func (d *Draft) applyToMirror(r message.MetadataRecord) error {
+	switch r := r.(type) {
 	case *message.MirrorRecord:
 		d.setMirror(r)
 	case *message.FormerMirrorRecord:
@@ -136,8 +166,6 @@ func (d *Draft) apply(r message.MetadataRecord) error {
 		return d.setMirroredTopic(r)
 	case *message.MirroredPartitionRecord:
 		return d.setMirroredPartition(r)
-	default:
-		return fmt.Errorf("unknown type of record")
 	}
 	return nil
 }
