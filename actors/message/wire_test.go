@@ -127,11 +127,11 @@ func TestEveryWireMessageRoundTrips(t *testing.T) {
 // TestEveryWireMessageHasItsTag compares the constants, the table and the types: each type with a
 // method tag is what the table creates for its tag.
 func TestEveryWireMessageHasItsTag(t *testing.T) {
-	source, err := os.ReadFile("wire_tags.go")
+	table, err := os.ReadFile("wire_table.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	file, err := parser.ParseFile(token.NewFileSet(), "wire_tags.go", source, 0)
+	file, err := parser.ParseFile(token.NewFileSet(), "wire_tags.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,7 +143,7 @@ func TestEveryWireMessageHasItsTag(t *testing.T) {
 		}
 		declared++
 		name := f.Recv.List[0].Type.(*ast.StarExpr).X.(*ast.Ident).Name
-		if !strings.Contains(string(source), "func() WireMessage { return new("+name+") }") {
+		if !strings.Contains(string(table), "func() WireMessage { return new("+name+") }") {
 			t.Errorf("no tag creates a %s", name)
 		}
 	}
