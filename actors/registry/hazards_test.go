@@ -73,3 +73,48 @@ func TestAKeySchemaChangesWithoutSafeguards(t *testing.T) {
 		}
 	}
 }
+
+func amountSchema(kind string) sr.Schema {
+	return sr.Schema{Schema: `{"type":"record","name":"shop.Order","fields":[{"name":"n","type":"` + kind + `"}]}`}
+}
+
+func TestARecordsNameBelongsToTheTopicsThatValidateByIt(t *testing.T) {
+	cluster := embed.Start(t, embed.Registry())
+	node := clientsOf(t, cluster)[0]
+	for _, topic := range []string{"empty", "events"} {
+		cluster.CreateTopic(topic, 1, "schema.value.validation=id",
+			"confluent.value.subject.name.strategy=RecordNameStrategy")
+	}
+	id, err := node.RegisterSchema(t.Context(), "shop.Order", amountSchema("long"), -1, -1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if v, err := node.CheckCompatibility(t.Context(), "shop.Order", -1, amountSchema("double")); err != nil || !v.Is {
+		t.Fatalf("without records the check gives %+v, %v", v, err)
+	}
+	cluster.Write("events", &kgo.Record{Value: []byte{0, 0, 0, 0, byte(id), 2}})
+	_, err = node.RegisterSchema(t.Context(), "shop.Order", amountSchema("double"), -1, -1)
+	if err == nil || !strings.Contains(err.Error(), "the topic events has records") {
+		t.Errorf("the registration gives %v", err)
+	}
+}
+
+// A serializer registers its schema before the first record creates the topic again.
+func TestDeletingATopicFreesItsSubjects(t *testing.T) {
+	cluster := embed.Start(t, embed.Registry(), embed.Set("deleted.topic.retention.ms", "3600000"))
+	register := func(kind string) error {
+		_, err := clientsOf(t, cluster)[0].RegisterSchema(t.Context(), "orders-value", amountSchema(kind), -1, -1)
+		return err
+	}
+	cluster.CreateTopic("orders", 1)
+	cluster.Write("orders", kgo.StringRecord("v"))
+	if first, second := register("long"), register("double"); first != nil || second == nil {
+		t.Fatalf("with a record the registrations give %v and %v", first, second)
+	}
+	if _, err := kadm.NewClient(cluster.NewClient()).DeleteTopic(t.Context(), "orders"); err != nil {
+		t.Fatal(err)
+	}
+	if err := register("double"); err != nil {
+		t.Error(err)
+	}
+}

@@ -11,10 +11,10 @@ import (
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
-// Topics describes the topics whose records a new version could harm.
+// Topics describes the topics whose records a new version could harm. There are none if the node's
+// safeguards are off.
 type Topics interface {
-	// Find returns nil if there is no such topic, or if the node's safeguards are off.
-	Find(name string) *subjects.Topic
+	subjects.Topics
 	// HasRecords reports whether a topic retains a record, or whether that stays unknown.
 	HasRecords(ctx context.Context, name string) bool
 }
@@ -47,6 +47,22 @@ func (s StageTopics) Find(name string) *subjects.Topic {
 		return nil
 	}
 	return &subjects.Topic{UsesKeys: len(t.Partitions) > 1 || img.TopicConfig(t, layers).CleanupCompact}
+}
+
+// WithRecordNames implements Topics.
+func (s StageTopics) WithRecordNames() (names []string) {
+	img := s.image()
+	layers := img.Layers(s.Stage.Node(), s.Static)
+	if !layers.Bool(setting.Safeguards) {
+		return nil
+	}
+	for name, own := range img.Configured(message.ResourceTopic) {
+		v := setting.TopicFrom(own, layers).Schemas
+		if v.Context == "" && (v.Key.Strategies|v.Value.Strategies)&setting.RecordName != 0 {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // HasRecords implements Topics.
@@ -104,15 +120,17 @@ func (q *request) findHazard(subject string, p *subjects.Proposal) (*subjects.Ha
 	if topics == nil || q.query.Get("safeguards") == "false" {
 		return nil, nil
 	}
-	hazard, err := withRules(q, func(rules subjects.Rules) (*subjects.Hazard, error) {
-		return rules.FindHazard(subject, *p, topics.Find)
+	hazards, err := withRules(q, func(rules subjects.Rules) ([]subjects.Hazard, error) {
+		return rules.FindHazards(subject, *p, topics)
 	})
-	if hazard == nil {
+	if len(hazards) == 0 {
 		return nil, err
 	}
 	defer pause(q.http.Context())() // the wait is not the user's time
-	if !topics.HasRecords(q.http.Context(), hazard.Topic) {
-		return nil, nil
+	for _, hazard := range hazards {
+		if topics.HasRecords(q.http.Context(), hazard.Topic) {
+			return &hazard, nil
+		}
 	}
-	return hazard, nil
+	return nil, nil
 }

@@ -69,9 +69,11 @@ func (r Rules) compare(c *candidate, only *catalog.Version) (Verdict, error) {
 }
 
 // follows reports whether a version is live, and in the candidate's compatibility group.
-func (c *candidate) follows(v *catalog.Version) bool {
+func (c *candidate) follows(v *catalog.Version) bool { return !v.Deleted && c.sharesGroup(v) }
+
+func (c *candidate) sharesGroup(v *catalog.Version) bool {
 	group := c.config.Group
-	return !v.Deleted && (group == "" || v.Metadata.Property(group) == c.Metadata.Property(group))
+	return group == "" || v.Metadata.Property(group) == c.Metadata.Property(group)
 }
 
 func (r Rules) compareWith(c *candidate, v *catalog.Version, how format.Comparison) (findings []format.Finding, err error) {

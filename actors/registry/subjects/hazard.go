@@ -2,16 +2,22 @@ package subjects
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/registry/catalog"
-	"github.com/troupe-broker/troupe/internal/format/schemas/format"
 )
 
-// The default level accepts some versions that harm the records which a topic has already. The
-// catalog knows no topics, so the caller refuses such a version if it finds records. A level that
-// was set decides alone.
+// The levels accept some versions that harm the records which a topic has already. The catalog
+// knows no topics, so the caller refuses such a version if it finds records.
+
+// Topics describes the topics that a subject can belong to.
+type Topics interface {
+	// Find returns nil if there is no such topic. A deleted one does not count: its producers
+	// register their next schema before they create it again.
+	Find(name string) *Topic
+	// WithRecordNames returns the topics whose validation uses RecordNameStrategy.
+	WithRecordNames() []string
+}
 
 // Topic describes a topic, as far as its schemas depend on that.
 type Topic struct {
@@ -36,15 +42,13 @@ func (h *Hazard) Refusal() error {
 		h.Subject, h.Reason())
 }
 
-// misreadings are the kinds of warnings by which a stored value is read as another one.
-var misreadings = []string{"DECIMAL_SCALE_CHANGED", "TIME_UNIT_CHANGED", "LOGICAL_TYPE_CHANGED", "FIELD_NUMBER_CHANGED",
-	"RESERVED_NUMBER_USED", "ENUM_CONST_CHANGED", "FIELD_VALUES_NARROWED", "FIELD_LABEL_CHANGED"}
+const keysMove = "a key begins with the ID of its schema: each key would move to another partition, and no longer " +
+	"replace or delete its old value"
 
-// FindHazard returns the hazard of a proposal that its level accepts; nil if it has none. topics
-// returns nil for a name that no topic has.
-func (r Rules) FindHazard(subject string, p Proposal, topics func(name string) *Topic) (*Hazard, error) {
-	isChecked := catalog.Context(subject) == "" && r.Catalog.Mode(subject) != catalog.Import
-	if !isChecked || r.Catalog.HasLevel(subject) || r.Catalog.Latest(subject) == nil {
+// FindHazards returns a hazard for each topic that a proposal would harm, although its level
+// accepts it.
+func (r Rules) FindHazards(subject string, p Proposal, topics Topics) ([]Hazard, error) {
+	if !r.isGuarded(subject) {
 		return nil, nil
 	}
 	c, err := r.newCandidate(subject, p)
@@ -55,73 +59,96 @@ func (r Rules) FindHazard(subject string, p Proposal, topics func(name string) *
 		return nil, err
 	}
 	r.inherit(c)
-	name, isKey := c.topicName()
-	topic := topics(name)
-	if topic == nil {
+	current := r.currentVersion(c)
+	if current == nil || (current.Deleted && r.revives(c)) {
 		return nil, nil
 	}
-	harm := r.findMisreading(c)
-	if isKey && topic.UsesKeys && catalog.First(r.Catalog.Newest(subject), c.follows) != nil {
-		harm = "a key begins with the ID of its schema: each key would move to another partition, and no longer " +
-			"replace or delete its old value"
+	names, usesKeys := c.findTopics(topics)
+	if len(names) == 0 {
+		return nil, nil
+	}
+	harm := keysMove
+	if !usesKeys {
+		harm = r.findMisreading(c, current)
 	}
 	if harm == "" {
 		return nil, nil
 	}
-	return &Hazard{subject, name, harm}, nil
+	hazards := make([]Hazard, len(names))
+	for i, name := range names {
+		hazards[i] = Hazard{subject, name, harm}
+	}
+	return hazards, nil
 }
 
-// topicName returns the topic by TopicNameStrategy or TopicRecordNameStrategy; empty if neither
+// isGuarded reports whether a subject's new versions are checked for hazards. A level that was set
+// decides alone, unless it is stricter than the default: that must not accept more.
+func (r Rules) isGuarded(subject string) bool {
+	if catalog.Context(subject) != "" || r.Catalog.Mode(subject) == catalog.Import {
+		return false
+	}
+	switch r.Catalog.Config(subject).Level {
+	case "BACKWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE":
+		return true
+	}
+	return !r.Catalog.HasLevel(subject)
+}
+
+// currentVersion returns the newest version in a candidate's compatibility group, and a
+// soft-deleted one only if none is live; nil if there is none.
+func (r Rules) currentVersion(c *candidate) *catalog.Version {
+	if live := catalog.First(r.Catalog.Newest(c.subject), c.follows); live != nil {
+		return live
+	}
+	return catalog.First(r.Catalog.Newest(c.subject), c.sharesGroup)
+}
+
+// revives reports whether a parsed candidate gets the ID of a soft-deleted version.
+func (r Rules) revives(c *candidate) bool {
+	schema := c.version(0).Schema
+	isSame := func(v *catalog.Version) bool { return v.Equal(schema) }
+	return catalog.First(r.Catalog.WithText(c.subject, c.Text), isSame) != nil
+}
+
+// findTopics returns the topics that may have records of a parsed candidate's subject. usesKeys is
+// set if those are keys whose bytes matter. A record's name does not reveal whether it is a key.
+func (c *candidate) findTopics(topics Topics) (names []string, usesKeys bool) {
+	name, isKey := strings.CutSuffix(c.subject, "-key")
+	if !isKey {
+		name = c.valueTopic()
+	}
+	if topic := topics.Find(name); topic != nil {
+		return []string{name}, isKey && topic.UsesKeys
+	}
+	if c.declares(c.subject) {
+		return topics.WithRecordNames(), false
+	}
+	return nil, false
+}
+
+// valueTopic returns the topic by TopicNameStrategy or TopicRecordNameStrategy; empty if neither
 // gives the subject of the parsed candidate.
-func (c *candidate) topicName() (name string, isKey bool) {
-	if name, found := strings.CutSuffix(c.subject, "-key"); found {
-		return name, true
-	}
+func (c *candidate) valueTopic() string {
 	if name, found := strings.CutSuffix(c.subject, "-value"); found {
-		return name, false
+		return name
 	}
-	if m, err := c.parsed.Message(nil); err == nil {
+	if m, err := c.parsed.Message(nil); err == nil { // the title of a JSON Schema may have dashes
 		if name, found := strings.CutSuffix(c.subject, "-"+m.Name()); found {
-			return name, false
+			return name
 		}
 	}
-	return "", false
-}
-
-// findMisreading returns how a candidate fails to read the records of an earlier version; empty if
-// it reads all that the latest version reads. A history that is too long for the budget is cut off.
-func (r Rules) findMisreading(c *candidate) string {
-	how := format.Comparison{Lenient: c.config.Policy == "LENIENT", Budget: format.NewBudget(format.CheckSteps)}
-	var latest format.Schema
-	for v := range r.Catalog.Newest(c.subject) {
-		if !c.follows(v) {
-			continue
-		}
-		earlier, err := r.parseWithin(v, how.Budget)
-		if err != nil {
-			break
-		}
-		harm := misreading(c.parsed, earlier, v.Number, how)
-		switch {
-		case harm != "" && latest != nil && misreading(latest, earlier, v.Number, how) != "":
-			return "" // an earlier change has given up these records
-		case harm != "":
-			return harm
-		case latest == nil:
-			latest = earlier
-		}
+	if name, record, found := strings.CutLast(c.subject, "-"); found && c.declares(record) {
+		return name
 	}
 	return ""
 }
 
-// misreading returns the first reason why a reader fails on a writer's records, or finds other
-// values in them; empty if there is none, or if the budget is spent.
-func misreading(reader, writer format.Schema, number int32, how format.Comparison) string {
-	findings, _ := format.Check(reader, writer, fmt.Sprint("version ", number), "BACKWARD", how)
-	for _, f := range findings {
-		if !f.Warning || slices.Contains(misreadings, f.Kind) {
-			return fmt.Sprintf("%.1000s", strings.TrimPrefix(f.String(), "warning: "))
-		}
+// declares reports whether records of a parsed candidate can have a full name.
+func (c *candidate) declares(name string) bool {
+	indexes, err := c.parsed.FindMessage(name)
+	if err != nil {
+		return false
 	}
-	return ""
+	m, err := c.parsed.Message(indexes)
+	return err == nil && m.Name() == name
 }

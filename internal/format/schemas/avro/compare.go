@@ -100,6 +100,7 @@ func (c *comparison) explain(reader, writer *node, at site) {
 		c.explain(reader.children[0], writer.children[0], at)
 	default:
 		c.warnOfLogicalTypes(reader, writer, at)
+		c.warnOfRounding(reader, writer, at)
 		if v := (visit{pair{reader, writer}, at.readable}); reader.isNamed() && !c.explained[v] && c.spend(pairSteps) {
 			c.explained[v] = true
 			c.explainNamed(reader, writer, at)
@@ -223,6 +224,17 @@ func (c *comparison) warnOfLogicalTypes(reader, writer *node, at site) {
 		return
 	}
 	c.warn(p)
+}
+
+// warnOfRounding warns of a promotion that loses digits. A float has 24 bits for them, and a double
+// has 53.
+func (c *comparison) warnOfRounding(reader, writer *node, at site) {
+	isRounded := (writer.kind == kindLong && reader.kind == kindDouble) ||
+		((writer.kind == kindInt || writer.kind == kindLong) && reader.kind == kindFloat)
+	if isRounded {
+		c.warn(at.problem("NUMBER_ROUNDED", c.typeChange(at)+", which rounds large numbers",
+			at.orNewField("keep the type")))
+	}
 }
 
 // warnOfRename warns if an earlier reader takes the default for a field that the writer has

@@ -37,6 +37,7 @@ func TestVerdicts(t *testing.T) {
 		precision = "warning DECIMAL_PRECISION_CHANGED"
 		unit      = "warning TIME_UNIT_CHANGED"
 		meaning   = "warning LOGICAL_TYPE_CHANGED"
+		rounded   = "warning NUMBER_ROUNDED"
 	)
 	money := logicalType("bytes", "'decimal','precision':9,'scale':2")
 	millis := logicalType("long", "'timestamp-millis'")
@@ -45,7 +46,12 @@ func TestVerdicts(t *testing.T) {
 	}
 	for _, test := range []struct{ earlier, next, backward, forward string }{
 		{"'int'", "'double'", "", mismatch},
-		{"'long'", "'float'", "", mismatch},
+		{"'int'", "'float'", rounded, mismatch},
+		{"'long'", "'float'", rounded, mismatch},
+		{"'long'", "['null','double']", rounded, mismatch},
+		{"'long'", "['double','long']", "", mismatch},
+		{"'double'", "'long'", mismatch, rounded},
+		{"'float'", "'double'", "", mismatch},
 		{"'string'", "'bytes'", "", ""},
 		{"'boolean'", "'int'", mismatch, mismatch},
 		{"{'type':'map','values':'int'}", "{'type':'map','values':'long'}", "", mismatch},
