@@ -175,8 +175,11 @@ func TestWhatARestoreLosesAtOnceIsNamed(t *testing.T) {
 	stream := func(limit string) map[string]string {
 		return map[string]string{"nats.stream": `{"config":{` + limit + `}}`, "retention.ms": "-1"}
 	}
-	fresh, aging := contents{0, time.Minute, 10, nil}, contents{time.Minute, 25 * time.Hour, 10, nil}
-	old := contents{25 * time.Hour, 30 * time.Hour, 10, nil}
+	fresh := contents{oldest: time.Minute, bytes: 10}
+	aging := contents{age: time.Minute, oldest: 25 * time.Hour, bytes: 10}
+	old := contents{age: 25 * time.Hour, oldest: 30 * time.Hour, bytes: 10}
+	copied := old
+	copied.arrivesNow = true
 	for _, c := range []struct {
 		configs map[string]string
 		has     contents
@@ -187,6 +190,7 @@ func TestWhatARestoreLosesAtOnceIsNamed(t *testing.T) {
 		{nil, old, "the backup is older than the retention of t"}, {nil, aging, "some records are older than the retention of t"},
 		{stream(`"max_age":3600000000000`), old, "the backup is older than the max_age of t"},
 		{stream(`"max_age":3600000000000`), aging, "some records are older than the max_age of t"},
+		{nil, copied, ""}, {stream(`"max_age":3600000000000`), copied, "the backup is older than the max_age of t"},
 		{stream(`"allow_msg_ttl":true`), fresh, "own TTL"},
 		{map[string]string{"retention.bytes": "9"}, fresh, "--config retention.bytes=-1"},
 	} {

@@ -91,7 +91,8 @@ func (e *expiry) addAge(topic string, isBucket bool, limit string, millis int64,
 		return
 	}
 	e.pause = max(e.pause, pause)
-	if oldest.Milliseconds() <= millis {
+	// Records that arrive now still need the pause: a short disk deletes by timestamps.
+	if oldest.Milliseconds() <= millis || (c.arrivesNow && limit == "retention") {
 		return
 	}
 	clause := "some records are older than the %s of %s, which deletes them"

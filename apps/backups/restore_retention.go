@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/client/safeguards"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/persistence/backup"
 	"github.com/troupe-broker/troupe/persistence/record"
@@ -65,6 +66,10 @@ func (r *restoration) planRetention(ctx context.Context, a additions) error {
 	})
 	if err != nil {
 		return err
+	}
+	hasSafeguards := safeguards.AreOn(ctx, r.client)
+	for i, t := range targets {
+		all[i].arrivesNow = hasSafeguards && !t.Attach
 	}
 	r.planExpiry(targets, all, is)
 	return nil
@@ -118,6 +123,8 @@ type contents struct {
 	bytes int64
 	// queues has the settings of its share groups.
 	queues []backup.Config
+	// arrivesNow is set if retention.ms counts from the restore. Attached objects keep their age.
+	arrivesNow bool
 }
 
 // measure reads the first batch of a stream with a max_age, since it deletes single messages.

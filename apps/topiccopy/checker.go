@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/internal/client/safeguards"
 	"github.com/troupe-broker/troupe/internal/format/schemas/wire"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 )
@@ -23,14 +25,17 @@ type checker struct {
 	expiry int64
 	// expiresSooner is set if the source keeps records longer than the target.
 	expiresSooner bool
+	// agesByArrival reports whether the target ignores old timestamps. It asks at the first one.
+	agesByArrival func() bool
 	// expired counts the accepted records below expiry.
 	expired    int64
 	checkedIDs map[wire.SchemaID]bool
 }
 
-func newChecker(o *Options, source, target *topic) *checker {
+func newChecker(ctx context.Context, o *Options, source, target *topic) *checker {
 	c := &checker{options: o, needsKeys: target.hasPolicy("compact"),
 		checkedIDs: map[wire.SchemaID]bool{}}
+	c.agesByArrival = sync.OnceValue(func() bool { return safeguards.AreOn(ctx, target.kafka) })
 	if target.settings[timestampType] != "LogAppendTime" {
 		c.expiry = time.Now().UnixMilli() - target.limit("retention.ms")
 		c.expiresSooner = target.limit("retention.ms") < source.limit("retention.ms")
@@ -40,7 +45,7 @@ func newChecker(o *Options, source, target *topic) *checker {
 
 func (c *checker) check(ctx context.Context, r *kgo.Record) error {
 	millis := r.Timestamp.UnixMilli()
-	isExpired := millis >= 0 && millis < c.expiry
+	isExpired := millis >= 0 && millis < c.expiry && !c.agesByArrival()
 	switch {
 	case c.needsKeys && r.Key == nil:
 		return errors.New("the record has no key, which the target's cleanup.policy=compact requires")

@@ -64,7 +64,7 @@ type writer struct {
 
 // newWriter returns a writer that compresses like the sample. It is not connected.
 func newWriter(ctx context.Context, o *Options, source, target *topic, sample []*kgo.Record, cutsBatches bool) *writer {
-	w := &writer{options: o, target: target, checker: newChecker(o, source, target), cutsBatches: cutsBatches}
+	w := &writer{options: o, target: target, checker: newChecker(ctx, o, source, target), cutsBatches: cutsBatches}
 	w.key = checkpointKey(o, source, target)
 	if o.OriginHeader {
 		for _, name := range originsOf(source, target) {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/apps/recordfile"
+	"github.com/troupe-broker/troupe/internal/client/safeguards"
 )
 
 func (p *produceFlags) checkJSONFlags(c *cobra.Command) error {
@@ -57,14 +58,15 @@ func (s *recordSender) importJSON(ctx context.Context, in io.Reader, files []str
 	if err := im.ReadTarget(ctx, s.client); err != nil {
 		return err
 	}
-	hasWarned := false
+	hasSeenOld := false
 	from, err := im.Run(ctx, in, files, func(r *kgo.Record, from recordfile.Origin) bool {
-		if millis := r.Timestamp.UnixMilli(); !hasWarned && s.limits.expires(millis) {
-			hasWarned = true
+		isOld := s.limits.expires(r.Timestamp.UnixMilli())
+		if isOld && !hasSeenOld && !safeguards.AreOn(ctx, s.client) {
 			printEscaped(p.wait.out, "troupe: warning: %s is from %s, so retention may soon delete it, unless Troupe's "+
 				"safeguards count from its arrival: check the retention.ms of %s\n",
 				from.String(), r.Timestamp.UTC().Format(time.RFC3339), s.topic)
 		}
+		hasSeenOld = hasSeenOld || isOld
 		if im.IsToOnePartition {
 			r.Partition = p.partition
 		}

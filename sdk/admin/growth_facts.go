@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/safeguards"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
@@ -50,7 +51,7 @@ func (c *Client) PreviewGrowth(ctx context.Context, topics ...SettingsChange) ([
 		// A failure leaves the settings nil, which loadTopic reports.
 		_ = s.LoadSettings(ctx, s.Topics, "cleanup.policy", "nats.subjects", "nats.stream")
 		common.loadReaders(ctx, s)
-		common.keepsStarts = hasSafeguards(ctx, c, s)
+		common.keepsStarts = safeguards.AreOn(ctx, c.kafka)
 	}
 	var all []GrowthPreview
 	for _, change := range topics {
@@ -67,17 +68,6 @@ func (c *Client) PreviewGrowth(ctx context.Context, topics ...SettingsChange) ([
 		all = append(all, facts.preview())
 	}
 	return all, nil
-}
-
-// hasSafeguards reports false if the user may not read the brokers' settings.
-func hasSafeguards(ctx context.Context, c *Client, s *Survey) bool {
-	if len(s.Nodes) == 0 {
-		return false
-	}
-	const name = "safeguards.enable"
-	node := fmt.Sprint(s.Nodes[0])
-	settings, _ := describeSettings(ctx, c.kafka, kmsg.ConfigResourceTypeBroker, []string{node}, name)
-	return settings[node][name] == "true"
 }
 
 func (f *growthFacts) skip(format string, values ...any) {

@@ -211,15 +211,30 @@ func TestRecordsThatDoNotFitTheTarget(t *testing.T) {
 	rand.Read(more[0].Value)
 	c.run("topic alter a -c max.message.bytes=7000000")
 	c.write("a", more, kgo.ProducerBatchMaxBytes(8<<20))
-	c.refused("topic copy a b -c retention.ms=1h -c max.message.bytes=1000000", "a/0 at offset 0", "the target would delete it")
-	c.run("topic alter b -c retention.ms=7d")
-	c.refused("topic copy a b", "a/0 at offset 10", "max.message.bytes", "so far: at least 10")
+	c.refused("topic copy a b -c max.message.bytes=1000000", "a/0 at offset 10", "max.message.bytes",
+		"so far: at least 10")
 	c.run("topic alter b -c max.message.bytes=7000000")
-	c.run("topic copy a b", "may soon delete 1 record")
+	c.run("topic copy a b")
 	c.wantRecords("b", append(numbered(0, 10), more...), byPartition)
 	c.refused("topic copy a c --from 11 -c cleanup.policy=compact", "c is compacted", "has no key")
 	c.refused("topic copy a d --to 5 -c schema.value.validation=id", "names no schema")
 	c.wantRecords("d", nil, byPartition)
+}
+
+func TestOldRecordsExpireOnlyWithoutSafeguards(t *testing.T) {
+	c := withSource(t, "-p 1", 10)
+	lastYear := time.Now().AddDate(-1, 0, 0)
+	c.write("a", []*kgo.Record{{Timestamp: lastYear}})
+	old := c.file("old", fmt.Sprintf(`{"timestamp":%d,"value":"v"}`, lastYear.UnixMilli()))
+	c.runWithoutWarning("topic copy a b -c retention.ms=3600000")
+	c.runWithoutWarning("produce b --json " + old)
+
+	addr, _ := broker.ServeKafkaAndRegistry(t, map[string]string{"safeguards.enable": "false"})
+	plain, line := cluster{t: t, addr: addr}, "topic copy a b --target-cluster "+addr
+	c.refused(line+" -c retention.ms=1h", "a/0 at offset 0", "the target would delete it")
+	plain.run("topic alter b -c retention.ms=7d")
+	c.run(line, "may soon delete 1 record")
+	plain.run("produce b --json "+old, "retention may soon delete it")
 }
 
 func TestSettingsAndOrigins(t *testing.T) {

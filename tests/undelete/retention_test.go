@@ -3,6 +3,7 @@
 package undelete
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -12,8 +13,8 @@ import (
 )
 
 // startWithOldRecords has quick retention checks, and a record of five hours ago in orders.
-func startWithOldRecords(t *testing.T) cluster {
-	c := start(t, 1, "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0")
+func startWithOldRecords(t *testing.T, settings ...string) cluster {
+	c := start(t, 1, append(settings, "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0")...)
 	c.run("topic create orders -p 1")
 	c.writeOld("orders")
 	return c
@@ -33,8 +34,21 @@ func (c cluster) awaitEmpty(topic string) {
 	})
 }
 
-func TestOldRecordsStayAfterTheirReturn(t *testing.T) {
+func TestRestoredRecordsAgeFromTheirRestore(t *testing.T) {
 	c, store := startWithOldRecords(t), t.TempDir()
+	c.run("backup create " + store)
+	out, err := c.try("restore " + store + " --topic orders=kept -c retention.ms=3600000 --allow-expiry")
+	if err != nil || strings.Contains(out, "older than") {
+		t.Errorf("the restore gives %v: %s", err, out)
+	}
+	c.run("topic create brief -p 1 -c retention.ms=1000")
+	c.writeOld("brief")
+	c.awaitEmpty("brief") // retention has run
+	c.wantValues("kept", "v")
+}
+
+func TestOldRecordsStayAfterTheirReturn(t *testing.T) {
+	c, store := startWithOldRecords(t, "safeguards.enable=false"), t.TempDir()
 	c.run("backup create " + store)
 	c.run("topic delete orders")
 	c.run("topic undelete orders -c retention.ms=3600000", "1 of 1 record, but none for its age before 20")
