@@ -193,6 +193,11 @@ func (r *restoration) topicSettings(name string, saved *backup.Topic) map[string
 		})
 	}
 	drop("leader.replication.throttled.", "follower.replication.throttled.") // they name nodes
+	if cluster := own[setting.PromotedTo]; cluster != "" {
+		r.warnf("%s takes writes again, although a mirror had moved it to the cluster %s, which may have newer records",
+			name, cluster)
+	}
+	delete(own, setting.PromotedTo) // it closes only the topic that was backed up
 	if setting.AsksForTiering(own) && !r.cluster.HasStore {
 		r.warnf("%s is not tiered any more, since the cluster has no %s", name, setting.RemoteURL)
 		drop("remote.", "local.retention.")

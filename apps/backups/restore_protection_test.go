@@ -21,3 +21,19 @@ func TestDeletionProtectionIsRestored(t *testing.T) {
 		t.Errorf("the deletion gives %v", err)
 	}
 }
+
+func TestAClosedSourceIsRestoredOpen(t *testing.T) {
+	old := start(t)
+	old.CreateTopic("t", 1)
+	old.write("t", "a")
+	closing := []kadm.AlterConfig{{Name: "promoted.to", Value: new("west")}}
+	_, err := kadm.NewClient(old.client).AlterTopicConfigs(t.Context(), closing, "t")
+	old.check(err)
+	if _, c := old.create(CreateOptions{}); c.Topic("t").Configs["promoted.to"] != "west" {
+		t.Fatalf("the backup has the settings %v", c.Topic("t").Configs)
+	}
+	h := startAnother(t)
+	restored := h.restore(old.store, RestoreOptions{})
+	h.write("t", "b")
+	h.expectWarning(restored, "had moved it to the cluster west")
+}
