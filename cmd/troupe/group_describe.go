@@ -34,7 +34,7 @@ type partitionLag struct {
 
 func detailsOf(g *admin.Group) groupDetails {
 	s := groupDetails{Group: g, Lag: &g.Lag, LagSeconds: &g.LagSeconds,
-		IsLagPartial: slices.ContainsFunc(g.Partitions, admin.PartitionLag.IsUnknown),
+		IsLagPartial: len(g.Partitions) == 0 || slices.ContainsFunc(g.Partitions, admin.PartitionLag.IsUnknown),
 		Partitions:   []partitionLag{}}
 	if g.Lag == 0 && slices.ContainsFunc(g.Partitions, lacksLag) {
 		s.Lag = nil
@@ -46,6 +46,8 @@ func detailsOf(g *admin.Group) groupDetails {
 		switch {
 		case p.Err != nil:
 			s.Partitions = append(s.Partitions, partitionLag{p, p.Err.Error()})
+		case p.IsUnknown() && p.Committed != nil:
+			s.Partitions = append(s.Partitions, partitionLag{p, "the committed offset is beyond the end"})
 		case p.IsUnknown() && p.Member == "":
 			s.Uncommitted = append(s.Uncommitted, partitionLag{PartitionLag: p})
 		default:

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,13 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/client/fault"
+	"github.com/troupe-broker/troupe/apps/purge"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
 	"github.com/troupe-broker/troupe/internal/client/position"
-	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 func newTopicDeleteRecords() *cobra.Command {
@@ -61,29 +58,15 @@ The result is printed for each partition.`,
 				}
 				deleted := apply(c.Context(), a, before)
 				err = b.printDeletions(c, bounds, deleted)
-				return cmp.Or(explainProtection(c.Context(), a, deleted), err)
+				for _, warning := range purge.GroupWarnings(c.Context(), client, deleted) {
+					printEscaped(c.ErrOrStderr(), "troupe: warning: %s\n", warning)
+				}
+				return cmp.Or(purge.ExplainProtection(c.Context(), a, deleted), err)
 			})
 		},
 	})
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be deleted, and delete nothing")
 	return c
-}
-
-// explainProtection returns the cause if a protected topic has refused a deletion. The response to
-// DeleteRecords has only a code.
-func explainProtection(ctx context.Context, a *kadm.Client, deleted kadm.DeleteRecordsResponses) error {
-	last := ""
-	for _, d := range deleted.Sorted() {
-		refused := errors.Is(d.Err, kerr.PolicyViolation) || errors.Is(d.Err, kerr.InvalidTopicException)
-		if !refused || d.Topic == last {
-			continue
-		}
-		last = d.Topic
-		if why := protocol.WhyProtected(d.Topic, offsets.TopicSettings(ctx, a, d.Topic)); why != "" {
-			return fault.WithBrokerMessage(d.Err, "The deletion is refused, because "+why+".")
-		}
-	}
-	return nil
 }
 
 // deletionRow is the result of a deletion in a partition. A number that is unknown is -1.

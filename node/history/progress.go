@@ -128,7 +128,9 @@ func (h *History) CurrentProgress() map[GroupTopic]progress.State {
 			p := d.facts(topic.Name, m)
 			// A consumer without a commit may have skipped the records from before its assignment.
 			mayBeSkipped := m.isUncommitted && p.Age > d.reported.Members[p.Owner].Assigned
-			hasUnknownLag[p.Topic] = hasUnknownLag[p.Topic] || m.hasUnknownLag || mayBeSkipped
+			// The end may be a follower's, which a recent commit can be ahead of.
+			isBeyondEnd := p.Position.Committed > p.Position.End && p.Offset.Unchanged > facts.Patience
+			hasUnknownLag[p.Topic] = hasUnknownLag[p.Topic] || m.hasUnknownLag || mayBeSkipped || isBeyondEnd
 			if (m.isUncommitted && p.Age == 0) || mayBeSkipped {
 				continue
 			}

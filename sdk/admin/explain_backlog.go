@@ -233,32 +233,6 @@ func (in *inquiry) absenceRemedies(g *groupFacts, b *partitionBacklog) []Remedy 
 			"group delete", []string{g.name})}
 }
 
-// outOfRange returns a cause if committed offsets lie outside of their logs.
-func outOfRange(backlog []*partitionBacklog) []Cause {
-	c := Cause{Reason: ReasonOffsetOutOfRange, Remedies: []Remedy{{Text: "Consumers resume according to auto.offset.reset, or fail if it is none. " +
-		"Raise the topic's retention if they fall behind again."}}}
-	var partitions []partitionRef
-	for _, b := range backlog {
-		switch {
-		case b.bounds == nil || b.committed < 0:
-			continue
-		case b.committed < b.bounds.start:
-			c.Evidence = append(c.Evidence, fmt.Sprintf("%s starts at %d, after the committed offset %d: up to %s were deleted unread.",
-				b.partitionRef, b.bounds.start, b.committed, text.Plural(b.bounds.lagAt(b.committed).Deleted, "record")))
-		case b.committed > b.bounds.end:
-			c.Evidence = append(c.Evidence, b.evidence())
-		default:
-			continue
-		}
-		partitions = append(partitions, b.partitionRef)
-	}
-	if len(partitions) == 0 {
-		return nil
-	}
-	c.Text = "Its committed offset is outside of the log in " + partitionsText(partitions) + "."
-	return []Cause{c}
-}
-
 // crashesAtFirstRecord returns a cause if a group without any offset is in a crash loop. Its
 // consumers may also be short jobs that keep their offsets elsewhere.
 func (in *inquiry) crashesAtFirstRecord(g *groupFacts, backlog []*partitionBacklog) []Cause {

@@ -92,3 +92,16 @@ func TestFrequentRebalances(t *testing.T) {
 		t.Errorf("six in ten minutes: %+v", causes)
 	}
 }
+
+func TestARestoresCommitsAreNoFinding(t *testing.T) {
+	ahead := []*partitionBacklog{{partitionRef: orders0, bounds: &logBounds{0, 10, 10}, committed: 50, from: 50}}
+	for _, restoring := range []string{"orders", "returns"} {
+		report := &NodeVitals{}
+		report.Restoring = []string{restoring}
+		f := &clusterFacts{nodes: map[int32]nodeFacts{1: {vitals: report}}}
+		f.Cluster = &Cluster{Nodes: []Node{{ID: 1}}}
+		if got := f.withoutRestoredCommits(skipFindings("g", ahead)); (len(got) == 0) != (restoring == "orders") {
+			t.Errorf("while %s is restored, the findings are %+v", restoring, got)
+		}
+	}
+}

@@ -44,6 +44,7 @@ func (in *inquiry) findingsOfGroup(g *groupFacts, backlog []*partitionBacklog) [
 			all = append(all, in.groupFinding(g.name, c))
 		}
 	}
+	all = append(all, skipFindings(g.name, backlog)...)
 	if len(all) == 0 {
 		return nil
 	}

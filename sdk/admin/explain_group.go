@@ -94,6 +94,8 @@ func wellGroupText(g *groupFacts, backlog []*partitionBacklog) string {
 	switch {
 	case len(backlog) == 0 && g.isRebalancing():
 		return "It rebalances, and has no committed offsets."
+	case len(backlog) == 0 && len(g.members) == 0:
+		return "It has no members, and no commits in topics that this user may describe. So its lag is unknown."
 	case len(backlog) == 0:
 		return members + ", and reads no partitions that this user may describe."
 	case slices.ContainsFunc(backlog, func(b *partitionBacklog) bool { return b.verdict.Pace == progress.Mirrored }):

@@ -46,6 +46,9 @@ func (in *inquiry) lossCauses(backlog []*partitionBacklog) []Cause {
 		c.Evidence = append(c.Evidence, b.lossEvidence())
 	}
 	c.Remedies = []Remedy{in.keepLonger(atRisk[0]), {Text: addConsumers + " Restart consumers that have exited, and run batch jobs more often."}}
+	if slices.ContainsFunc(atRisk, (*partitionBacklog).risksSkip) {
+		c.Remedies = slices.Insert(c.Remedies, 0, Remedy{Text: keepRemaining})
+	}
 	return []Cause{c}
 }
 
@@ -53,7 +56,8 @@ func (b *partitionBacklog) lossEvidence() string {
 	retention := progress.Retention(b.retention.number("retention.ms", -1))
 	switch deleted := b.bounds.lagAt(b.committed).Deleted; {
 	case deleted > 1:
-		return fmt.Sprintf("In %s up to %s were deleted unread.", b.partitionRef, text.Plural(deleted, "record"))
+		return fmt.Sprintf("In %s up to %s were deleted unread.", b.partitionRef, text.Plural(deleted, "record")) +
+			b.skipRemark()
 	case b.verdict.Loss == progress.LosingRecords:
 		return fmt.Sprintf("In %s unread records were last deleted %s ago.", b.partitionRef, spanText(b.measured.Lost))
 	case retention > 0 && b.verdict.Pace == progress.Paused:

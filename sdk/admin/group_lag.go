@@ -35,11 +35,13 @@ type PartitionLag struct {
 	isShared bool
 }
 
-// IsUnknown reports whether records may wait that no lag counts: the partition has an error, or it
-// has records and no committed offset. The lag of its group is then a lower bound.
+// IsUnknown reports whether records may wait that no lag counts: the partition has an error, its
+// committed offset is beyond the end, or it has records and no committed offset. The lag of its
+// group is then a lower bound.
 func (p PartitionLag) IsUnknown() bool {
 	hasRecords := p.End != nil && *p.End > 0 && (p.Start == nil || *p.End > *p.Start)
-	return p.Err != nil || (p.Lag == nil && hasRecords && !p.isShared)
+	isBeyondEnd := p.End != nil && p.Committed != nil && *p.Committed > *p.End
+	return p.Err != nil || (!p.isShared && (isBeyondEnd || (p.Lag == nil && hasRecords)))
 }
 
 func comparePartitionLags(a, b PartitionLag) int {

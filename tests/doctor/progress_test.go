@@ -84,7 +84,7 @@ func TestConsoleCommandsAndMetricsAgree(t *testing.T) {
 	o.run("topic", "delete-records", "orders/0=5")
 
 	d := o.await(admin.FindingUnreadRecords, admin.FindingHangingTransaction, admin.FindingStuckConsumer)
-	o.wantText(d.Findings[0], "critical", "Group loser", "up to 4 records")
+	o.wantText(d.Findings[0], "critical", "Group loser", "up to 4 records", "skips the remaining 15 records")
 	o.wantText(d.Findings[1], "warning", "Transaction sink hangs")
 	o.wantText(d.Findings[2], "warning", "Group hung")
 	for _, g := range []struct {
@@ -175,4 +175,50 @@ func TestAPartitionWithoutACommitIsNotCaughtUp(t *testing.T) {
 	produce(0, 2)
 	describe("stopped", `lag at least 2 records`)
 	metrics(`troupe_group_lag{group="stopped",topic="orders"} 2\n`)
+}
+
+func TestCommitsOutsideOfTheLogAreNamed(t *testing.T) {
+	t.Parallel()
+	c := broker.NewCluster(t, []broker.Place{{Data: t.TempDir()}}, "group.initial.rebalance.delay.ms=0",
+		"min.insync.replicas=1", "offsets.topic.num.partitions=1")
+	o, kafka := operator{t, []string{"-b", c.Addrs()[0]}}, c.NewClient(t)
+	expect := func(line, pattern string) {
+		t.Helper()
+		if out := o.run(strings.Fields(line)...); !regexp.MustCompile(pattern).MatchString(out) {
+			t.Errorf("%s: want %s: %s", line, pattern, out)
+		}
+	}
+	o.run("topic", "create", "orders", "--partitions", "1")
+	for range 20 {
+		must(t, kafka.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+	}
+	cluster := kadm.NewClient(kafka)
+	commitEach(t, cluster, "ahead", 50)
+	commitEach(t, cluster, "done", 20)
+	commitEach(t, cluster, "passed", 2)
+	started := c.NewClient(t, kgo.ConsumerGroup("started"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
+	must(t, started.PollRecords(t.Context(), 1).Err())
+	started.Close()
+
+	expect("group describe ahead", `(?s)lag - records, - s  progress unknown.*offset is beyond the end`)
+	expect("group describe done", `lag 0 records.*caught-up`)
+	expect("group describe started", `lag - records, - s`)
+	expect("explain group started --watch 0s", `its lag is unknown`)
+	for _, flags := range [][]string{{"--dry-run"}, nil} {
+		line := slices.Concat([]string{"topic", "delete-records", "orders/0=5"}, flags, o.flags)
+		out, err := broker.Command(t, line...).CombinedOutput()
+		must(t, err)
+		want := regexp.MustCompile(`group passed in orders/0.*latest, it also skips the remaining 15 records`)
+		if !want.Match(out) || strings.Count(string(out), "warning") != 1 {
+			t.Errorf("%v: %s", line, out)
+		}
+	}
+	d := o.await(admin.FindingUnreadRecords, admin.FindingUnreadRecords)
+	o.wantText(d.Findings[0], "warning", "Group ahead can skip records", "committed offset 50 and ends at 20")
+	o.wantText(d.Findings[1], "notice", "Group passed can skip records", "latest also skips the remaining 15 records")
+	awaitPage(t, c.Node(1), "/metrics", `group="ahead",progress="unknown"`, `group="done",progress="caught-up"`)
+
+	o.run("group", "seek", "passed", "orders:0=start")
+	o.run("group", "seek", "ahead", "orders:0=start")
+	o.await()
 }

@@ -142,7 +142,7 @@ var layers = []layer{
 			"internal/placement"}},
 	{name: "apply", packages: []string{"apps/apply"},
 		allowed: []string{clients, messages, "apps/(security|manifest|apply/plan)", "apps/connect/worker/rest/client"}},
-	{name: "tools for records", packages: []string{"apps/(work|recordfile|topiccopy)"}, allowed: []string{clients}},
+	{name: "tools for records", packages: []string{"apps/(work|recordfile|topiccopy|purge)"}, allowed: []string{clients}},
 	{name: "files of apply", packages: []string{"apps/manifest"},
 		allowed:   []string{shared, "apps/security", "apps/connect/worker/definition"},
 		forbidden: []string{"net", "net/http"}},
