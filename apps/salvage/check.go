@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/segment"
 	"github.com/troupe-broker/troupe/internal/client/logscan"
 	"github.com/troupe-broker/troupe/internal/client/offsets"
+	"github.com/troupe-broker/troupe/internal/client/safeguards"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
@@ -35,7 +36,7 @@ func (w *Writer) Check(ctx context.Context, source *segment.Salvage) error {
 		}
 		return nil
 	})
-	if expired > 0 {
+	if expired > 0 && !safeguards.AreOn(ctx, w.client) {
 		return fmt.Errorf("the retention of %s would delete %s at once: write to a topic with retention.ms=-1",
 			w.target.Topic, text.Plural(expired, "old record"))
 	}

@@ -83,7 +83,7 @@ func newSalvageProduce() *cobra.Command {
 
 Records keep their keys, values, headers and timestamps, and get new offsets. TOPIC/3 writes to partition 3. Records of aborted
 transactions are left out. Nothing is written if the records would replace newer values in a compacted topic,
-or are older than the topic's retention: write them to a separate topic instead.
+or if retention would delete them at once: write them to a separate topic instead.
 Several replicas may have set the same records aside. Write them once, and then delete the files.
 
 Leave segments in their data directory: a killed node's newest records are read from its journal.`,
