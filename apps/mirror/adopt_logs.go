@@ -13,8 +13,21 @@ import (
 	"github.com/troupe-broker/troupe/apps/mirror/rejoin"
 )
 
-// compareLogs returns the facts of each partition of a topic here.
+// overtakenTriesMax bounds the comparisons of a topic whose log start keeps moving.
+const overtakenTriesMax = 5
+
+// compareLogs returns the facts of each partition of a topic here. It begins again if records are
+// deleted while it reads, as a work queue's are all the time.
 func (d *adopter) compareLogs(ctx context.Context, t *topic, local *image.Topic) ([]rejoin.Facts, error) {
+	for tries := 1; ; tries++ {
+		all, err := d.compareLogsOnce(ctx, t, local)
+		if !errors.Is(err, kerr.OffsetOutOfRange) || tries == overtakenTriesMax {
+			return all, err
+		}
+	}
+}
+
+func (d *adopter) compareLogsOnce(ctx context.Context, t *topic, local *image.Topic) ([]rejoin.Facts, error) {
 	all, err := d.recordedFacts(ctx, t, local)
 	if err != nil {
 		return nil, err
