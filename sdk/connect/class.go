@@ -35,6 +35,8 @@ type Use struct {
 	// microseconds, whether a timestamp is an instant, and properties that a JSON Schema does not
 	// list.
 	IsLossless bool
+	// Losses are the connector's.
+	Losses *Losses
 	// Log is the connector's logger.
 	Log *slog.Logger
 	// Directories are the directories in which the instance may read files.

@@ -17,7 +17,9 @@ import (
 type Config struct {
 	settings []Setting
 	// values are those that are given, by the first name of each setting.
-	values    map[string]string
+	values map[string]string
+	// blanks are the settings that are given without a value.
+	blanks    []string
 	javaClass string
 }
 
@@ -47,6 +49,9 @@ func NewConfig(settings []Setting, values map[string]string) (Config, error) {
 			continue
 		}
 		c.values[first] = value
+		if strings.TrimSpace(values[name]) == "" {
+			c.blanks = append(c.blanks, first)
+		}
 	}
 	for _, s := range settings {
 		if s.IsRequired && !faulty[s.Name] && strings.TrimSpace(c.Text(s.Name)) == "" {

@@ -63,6 +63,8 @@ type Task struct {
 	// Report sets a fact in the task's status, such as its progress. An empty value removes it. Any
 	// goroutine can call it.
 	Report func(name, value string)
+	// Losses must be asked before anything is dropped or approximated.
+	Losses *Losses
 	// FindPositions returns the committed positions of the group's sources that have a text in a
 	// field, by connector and without long fields. They show if another source uses a resource that
 	// sources cannot share. In Check and Inspect it is nil until the worker has read the offsets.

@@ -18,6 +18,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
+	"github.com/troupe-broker/troupe/internal/format/pattern"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -37,7 +38,7 @@ type mask struct {
 	// setting is its name, without the salt.
 	setting string
 	kind    maskKind
-	columns Patterns
+	columns pattern.List
 	length  int
 	salt    string
 	newHash func() hash.Hash
@@ -49,10 +50,10 @@ func (p *parser) masks() (all []mask) {
 		for _, rest := range slices.Sorted(maps.Keys(given)) {
 			m, err := parseMask(prefix + rest)
 			if err == nil {
-				m.columns, err = CompilePatterns(given[rest])
+				m.columns, err = pattern.Compile(given[rest])
 			}
 			if err == nil {
-				err = m.columns.checkColumns(p.qualifier)
+				err = checkColumns(m.columns, p.qualifier)
 			}
 			if err != nil {
 				p.refuse(m.setting, "%v", err)

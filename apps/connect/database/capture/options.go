@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/database/jdbc"
 	"github.com/troupe-broker/troupe/apps/connect/tables/tablesync"
+	"github.com/troupe-broker/troupe/internal/format/pattern"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -25,9 +26,9 @@ type Options struct {
 	Prefix          string
 	Tables, Columns Filter
 	// Snapshotted is snapshot.include.collection.list.
-	Snapshotted Patterns
+	Snapshotted pattern.List
 	// Protected matches the columns that are excluded or have a mask.
-	Protected Patterns
+	Protected pattern.List
 	Keys      []CustomKey
 	// Overrides has the queries for snapshots, by the table's full name.
 	Overrides    map[string]string
@@ -39,11 +40,11 @@ type Options struct {
 
 	hasTombstones            bool
 	masks                    []mask
-	typedColumns, typedTypes Patterns
+	typedColumns, typedTypes pattern.List
 }
 
 // CustomKey is an entry of message.key.columns.
-type CustomKey struct{ Table, Columns Patterns }
+type CustomKey struct{ Table, Columns pattern.List }
 
 // NewOptions parses the [Settings] with the same qualifier. It returns options with an error too.
 func NewOptions(c connect.Config, qualifier string) (*Options, error) {
@@ -75,7 +76,7 @@ func NewOptions(c connect.Config, qualifier string) (*Options, error) {
 	}
 	p.checkPrefix("topic.prefix", o.Prefix)
 	p.checkPrefix("topic.heartbeat.prefix", c.Text("topic.heartbeat.prefix"))
-	if err := o.Columns.Exclude.checkColumns(qualifier); err != nil {
+	if err := checkColumns(o.Columns.Exclude, qualifier); err != nil {
 		p.refuse("column.exclude.list", "%v", err)
 	}
 	p.errs = append(p.errs, tablesync.Forbid(c, "message.key.columns", overridesSetting, "converters",
@@ -156,7 +157,7 @@ func (o *Options) IsSignalTable(schema, table string) bool {
 
 // AllowsColumn reports whether the lists allow a column of a table with these names.
 func (o *Options) AllowsColumn(tables []string, column string) bool {
-	matches := func(list Patterns) bool {
+	matches := func(list pattern.List) bool {
 		return slices.ContainsFunc(tables, func(table string) bool { return list.Match(table + "." + column) })
 	}
 	return (o.Columns.Include == nil || matches(o.Columns.Include)) && (o.Columns.Exclude == nil ||

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/internal/format/pattern"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -136,7 +137,7 @@ func (l Captured[ID]) findTables(name string) Captured[ID] {
 	if at := slices.IndexFunc(l, func(t Named[ID]) bool { return t.Name == name || t.Name == plain }); at >= 0 {
 		return l[at : at+1]
 	}
-	expression, _ := CompilePatterns(plain) // an invalid one matches nothing
+	expression, _ := pattern.Compile(plain) // an invalid one matches nothing
 	return slices.DeleteFunc(slices.Clone(l), func(t Named[ID]) bool { return !expression.Match(t.Name) })
 }
 

@@ -45,6 +45,9 @@ const (
 	InheritedRows         = "inherited rows"
 )
 
+// AcceptedLosses is the note that lists the losses which the connector's settings have accepted.
+const AcceptedLosses = "accepted losses"
+
 // RetainedWAL is the fact with the size of the log that a replication slot retains.
 const RetainedWAL = "retained WAL"
 

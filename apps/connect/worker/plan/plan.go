@@ -31,6 +31,8 @@ type Plan struct {
 	Java   *connect.JavaClass
 	Name   string
 	Config connect.Config
+	// Losses serves the task, its converters and its transforms.
+	Losses *connect.Losses
 	// Tasks is the number of tasks.
 	Tasks int
 	Pipeline
@@ -99,6 +101,9 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 		p.creation = newCreation(p.Config, &f)
 	}
 	use := connect.Use{IsSink: IsSink(connector), Directories: c.Directories, Log: cmp.Or(c.Log, slog.Default()).With("connector", p.Name)}
+	p.Losses, err = connect.NewLosses(p.Config)
+	f.problems.add("", err)
+	use.Losses = p.Losses
 	use.IsLossless = connector.IsLossless && IsSink(connector) && java == nil
 	p.Pipeline = builder{c, settings, p.Config, defaults, use, &f}.pipeline()
 	if len(f.problems) > 0 {
@@ -110,7 +115,8 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 
 // Task returns the description of a task, without Log and Report.
 func (p *Plan) Task(group string, index int) connect.Task {
-	return connect.Task{Group: group, Name: p.Name, Index: index, Count: p.Tasks, Config: p.Config, Directories: p.directories}
+	return connect.Task{Group: group, Name: p.Name, Index: index, Count: p.Tasks, Config: p.Config,
+		Directories: p.directories, Losses: p.Losses}
 }
 
 func checkSize(settings map[string]string) error {

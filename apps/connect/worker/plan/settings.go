@@ -50,6 +50,8 @@ func commonSettings() []connect.Setting {
 		{Name: "predicates.*", Doc: "NAME.type is the class of a predicate."},
 		{Name: "errors.tolerance", Default: "none", Choices: []string{"none", "all"},
 			Doc: "With all, a bad record is logged, counted and skipped. With none it fails the task. An outage never skips one."},
+		{Name: connect.AcceptLossSetting,
+			Doc: "Expressions for TABLE or TABLE.COLUMN, whose values may be dropped or approximated."},
 		{Name: "errors.log.enable", IsIgnored: true},
 		{Name: "errors.log.include.messages", IsIgnored: true},
 		{Name: "errors.retry.timeout", IsIgnored: true},

@@ -53,6 +53,7 @@ type run struct {
 
 func newRun(r *runner, p *plan.Plan) *run {
 	u := &run{runner: r, plan: p, tracer: tracing.NewTracer(r.env.Traces, "troupe.connector", p.Name), limits: topicLimits{cluster: r.env.Cluster}}
+	p.Losses.Report = u.lossReporter()
 	u.work, u.endWork = context.WithCancel(context.Background())
 	stop := context.AfterFunc(r.ctx, func() { r.afterGrace(stopGrace, u.endWork) })
 	context.AfterFunc(u.work, func() { stop() })

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/schema"
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
+	"github.com/troupe-broker/troupe/internal/format/pattern"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -28,7 +29,7 @@ type protection struct {
 }
 
 // newGuard returns the zero value for a table without protected columns.
-func newGuard(t *schema.Table, entries core.Patterns) (g guard) {
+func newGuard(t *schema.Table, entries pattern.List) (g guard) {
 	for _, c := range t.Columns {
 		g.Columns = append(g.Columns, c.Name)
 		for _, entry := range entries {
@@ -67,10 +68,10 @@ func (g guard) restoreNames(t *schema.Table) *schema.Table {
 }
 
 // check fails if a protected column may be among the new columns that would be written as they are.
-func (g guard) check(t *schema.Table, entries core.Patterns, columns core.Filter) error {
+func (g guard) check(t *schema.Table, entries pattern.List, columns core.Filter) error {
 	var gone, stale, exposed []string
 	for _, p := range g.Protected {
-		isSet := slices.ContainsFunc(entries, func(entry core.Pattern) bool { return entry.Source == p.Entry })
+		isSet := slices.ContainsFunc(entries, func(entry pattern.Pattern) bool { return entry.Source == p.Entry })
 		if isSet && findColumn(t, p.Column) < 0 && !slices.Contains(gone, p.Column) {
 			gone = append(gone, p.Column)
 			stale = append(stale, p.Entry)
@@ -102,10 +103,10 @@ func (g guard) check(t *schema.Table, entries core.Patterns, columns core.Filter
 
 // checkPlaces fails if a protected column has left its place to a column that would be written as
 // it is. A rename keeps a column's place, so that column may be the protected column.
-func (g guard) checkPlaces(t *schema.Table, entries core.Patterns, columns core.Filter) error {
+func (g guard) checkPlaces(t *schema.Table, entries pattern.List, columns core.Filter) error {
 	for _, p := range g.Protected {
 		was, is := slices.Index(g.Columns, p.Column), findColumn(t, p.Column)
-		isSet := slices.ContainsFunc(entries, func(entry core.Pattern) bool { return entry.Source == p.Entry })
+		isSet := slices.ContainsFunc(entries, func(entry pattern.Pattern) bool { return entry.Source == p.Entry })
 		if !isSet || was < 0 || is < 0 {
 			continue
 		}

@@ -15,6 +15,7 @@ import (
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 	"github.com/troupe-broker/troupe/apps/connect/database/jdbc"
 	"github.com/troupe-broker/troupe/apps/connect/tables/tablesync"
+	"github.com/troupe-broker/troupe/internal/format/pattern"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -66,8 +67,8 @@ func (o *options) checkQuery(c connect.Config) error {
 		"remove it, or accept that with include.query.with.masks=true")
 }
 
-func parsePatterns(c connect.Config, setting string) (core.Patterns, error) {
-	all, err := core.CompilePatterns(c.Text(setting))
+func parsePatterns(c connect.Config, setting string) (pattern.List, error) {
+	all, err := pattern.Compile(c.Text(setting))
 	if err != nil {
 		return nil, connect.Invalid(setting, "%v", err)
 	}

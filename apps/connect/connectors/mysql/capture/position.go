@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/binlog"
 	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/schema"
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
+	"github.com/troupe-broker/troupe/internal/format/pattern"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -108,8 +109,8 @@ func (o *options) lists() map[string]string {
 
 // filter returns the stored lists for databases, tables or columns. An earlier task accepted them.
 func (s scope) filter(of string) (f core.Filter) {
-	f.Include, _ = core.CompilePatterns(s.Lists[of+".include"])
-	f.Exclude, _ = core.CompilePatterns(s.Lists[of+".exclude"])
+	f.Include, _ = pattern.Compile(s.Lists[of+".include"])
+	f.Exclude, _ = pattern.Compile(s.Lists[of+".exclude"])
 	return f
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/schema"
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 	"github.com/troupe-broker/troupe/internal/client/delay"
+	"github.com/troupe-broker/troupe/internal/format/pattern"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -120,7 +121,7 @@ func (s *definitions) reportTables() {
 		} else if s.options.captures(t.Name) && !t.IsSequence {
 			shadows = append(shadows, t.Name.String())
 		}
-		protections = slices.DeleteFunc(protections, func(p core.Pattern) bool {
+		protections = slices.DeleteFunc(protections, func(p pattern.Pattern) bool {
 			return slices.ContainsFunc(t.Columns, func(c schema.Column) bool {
 				return slices.ContainsFunc(namesOf(t, &c), p.MatchString)
 			})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/schema"
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
+	"github.com/troupe-broker/troupe/internal/format/pattern"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -55,8 +56,8 @@ func (p *converterParser) text(setting, otherwise string) string {
 	return cmp.Or(strings.TrimSpace(p.values[setting]), otherwise)
 }
 
-func (p *converterParser) selector(setting, otherwise string) core.Patterns {
-	patterns, err := core.CompilePatterns(p.text(setting, otherwise))
+func (p *converterParser) selector(setting, otherwise string) pattern.List {
+	patterns, err := pattern.Compile(p.text(setting, otherwise))
 	if err != nil {
 		p.refuse(setting, "%v", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
+	"github.com/troupe-broker/troupe/internal/format/pattern"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -15,7 +16,7 @@ const autosetSetting = "replica.identity.autoset.values"
 
 // identityRule is an entry of that setting.
 type identityRule struct {
-	tables core.Patterns
+	tables pattern.List
 	// kind is DEFAULT, FULL, NOTHING or INDEX. Its first letter is that of pg_class.relreplident.
 	kind, index string
 }
@@ -24,7 +25,7 @@ func parseIdentityRules(c connect.Config) (rules []identityRule, errs []error) {
 	for _, entry := range c.List(autosetSetting) {
 		names, identity, _ := strings.Cut(entry, ":")
 		kind, index, _ := strings.Cut(strings.TrimSpace(identity), " ")
-		tables, err := core.CompilePatterns(names)
+		tables, err := pattern.Compile(names)
 		rule := identityRule{tables, strings.ToUpper(kind), core.Unquote(index)}
 		if err != nil || !slices.Contains([]string{"DEFAULT", "FULL", "NOTHING", "INDEX"}, rule.kind) || (rule.kind == "INDEX") != (rule.index != "") {
 			return nil, []error{connect.Invalid(autosetSetting, "write SCHEMA.TABLE:FULL, or DEFAULT, NOTHING or INDEX NAME, with commas between tables")}

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 	"github.com/troupe-broker/troupe/apps/connect/tables/tablestatus"
 	"github.com/troupe-broker/troupe/apps/connect/tables/tablesync"
+	"github.com/troupe-broker/troupe/internal/format/pattern"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -103,7 +103,7 @@ func (o *options) checkTables(l *listing) (errs []error) {
 			errs = append(errs, connect.Invalid(setting, "%s cannot be captured: %s", t, t.obstacle))
 		}
 	}
-	lacksSchemas := include != nil && !slices.ContainsFunc(include, func(p core.Pattern) bool {
+	lacksSchemas := include != nil && !slices.ContainsFunc(include, func(p pattern.Pattern) bool {
 		return p.Name == "" || strings.Contains(p.Name, ".")
 	})
 	if lacksSchemas && len(l.captured)+len(l.uncaptured) == 0 {

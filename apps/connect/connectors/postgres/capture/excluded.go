@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
+	"github.com/troupe-broker/troupe/internal/format/pattern"
 )
 
 // column.exclude.list and masks keep secrets out of topics. So they hold for a table's partitions
@@ -66,7 +67,7 @@ func (o *options) nextExclusions(old exclusions, t *listed) exclusions {
 func (o *options) unmatchedExclusions(tables map[uint32]*listed) (entries []string) {
 	rest := slices.Clone(o.Protected)
 	for _, t := range tables {
-		rest = slices.DeleteFunc(rest, func(p core.Pattern) bool {
+		rest = slices.DeleteFunc(rest, func(p pattern.Pattern) bool {
 			return slices.ContainsFunc(t.attributes, func(a attribute) bool { return p.MatchString(t.String() + "." + a.Name + a.Generated) })
 		})
 	}

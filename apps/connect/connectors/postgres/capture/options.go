@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/connectors/postgres"
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
+	"github.com/troupe-broker/troupe/internal/format/pattern"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -35,7 +36,7 @@ type options struct {
 	schemas, prefixes core.Filter
 	identities        []identityRule
 	// allowed has the columns that a sync must not take for copies of protected columns.
-	allowed core.Patterns
+	allowed pattern.List
 }
 
 func newOptions(t *connect.Task) (*options, error) {
@@ -47,7 +48,7 @@ func newOptions(t *connect.Task) (*options, error) {
 	schemas, ofSchemas := core.ParseFilter(c, "schema")
 	prefixes, ofPrefixes := core.ParseFilter(c, "message.prefix")
 	identities, errs := parseIdentityRules(c)
-	allowed, err := core.CompilePatterns(c.Text(allowedSetting))
+	allowed, err := pattern.Compile(c.Text(allowedSetting))
 	if err != nil {
 		errs = append(errs, connect.Invalid(allowedSetting, "%v", err))
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
+	"github.com/troupe-broker/troupe/internal/format/pattern"
 )
 
 // usedSettings has those that a position's events were made with, as far as no layout shows them.
@@ -47,8 +48,8 @@ type lists struct {
 
 // storedFilter compiles lists that an earlier task has accepted.
 func storedFilter(stored [2]string) (f core.Filter) {
-	f.Include, _ = core.CompilePatterns(stored[0])
-	f.Exclude, _ = core.CompilePatterns(stored[1])
+	f.Include, _ = pattern.Compile(stored[0])
+	f.Exclude, _ = pattern.Compile(stored[1])
 	return f
 }
 
