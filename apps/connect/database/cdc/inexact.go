@@ -1,94 +1,99 @@
 package cdc
 
 import (
+	"encoding/base64"
 	"strconv"
 	"strings"
 
-	"github.com/troupe-broker/troupe/apps/connect/tables/tablestatus"
 	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
-	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// Inexact reports the columns whose exact values a sink loses, since it writes no headers. The zero
-// value is ready for use.
-type Inexact struct{ values, keys columnList }
+// Inexact asks [connect.Losses] before a sink writes a column without its exact value. After an
+// error of any method, the sink must neither write the record nor move its offset past it.
+type Inexact struct{}
 
-// columnList is the content of a status detail.
-type columnList struct {
-	// seen has each topic and column that has been reported.
-	seen  map[[2]string]bool
-	notes []string
-}
-
-// Note reports each such column of a record that is new to the task.
-func (x *Inexact) Note(t *connect.Task, r *connect.Record) {
-	x.NoteExcept(t, r, func(string) bool { return false })
+// Note checks all columns of a record, for a sink that writes no headers.
+func (x Inexact) Note(t *connect.Task, r *connect.Record) error {
+	return x.NoteExcept(t, r, func(string) bool { return false })
 }
 
 // NoteExcept is [Inexact.Note] for a sink that has the exact values of some columns.
-func (x *Inexact) NoteExcept(t *connect.Task, r *connect.Record, isKept func(column string) bool) {
+func (x Inexact) NoteExcept(t *connect.Task, r *connect.Record, isKept func(column string) bool) error {
 	if r.Value.Value == nil || len(r.Headers) == 0 {
-		return
+		return nil
 	}
 	c := Parse(r)
 	for _, h := range r.Headers {
 		prefix, column, ok := cutHeader(h.Key)
-		if !ok || prefix == unitHeader || !x.values.isNew(r, column) || isKept(column) {
+		if !ok || prefix == unitHeader || isKept(column) {
 			continue
 		}
-		row := c.Row
-		if prefix == Before && c.hasRows && c.Before.Value != nil {
-			row = c.Before
-		}
-		field, has := row.Field(column)
-		if !has && fieldNames(r.Value) != nil || prefix != unchangedHeader && IsPlaceholder(field.Value) {
-			continue // the column is not written, or it has a real value that equals a placeholder
-		}
-		x.report(t, r, column, inexactCause(prefix, string(h.Value), field.Value, has))
-	}
-	if IsCaptured(r.Headers) {
-		for _, column := range c.placeholders() {
-			if !isKept(column) {
-				x.NoteUnchanged(t, r, column)
-			}
+		if err := x.noteHeader(t, r, &c, prefix, column, h.Value); err != nil {
+			return err
 		}
 	}
+	if !IsCaptured(r.Headers) {
+		return nil
+	}
+	for _, column := range c.placeholders() {
+		if isKept(column) {
+			continue
+		}
+		if err := x.NoteUnchanged(t, r, column); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// NoteUnchanged reports a column that is written without its unchanged long value.
-func (x *Inexact) NoteUnchanged(t *connect.Task, r *connect.Record, column string) {
-	if x.values.isNew(r, column) {
-		x.report(t, r, column, inexactCause(unchangedHeader, "", nil, false))
+func (x Inexact) noteHeader(t *connect.Task, r *connect.Record, c *Change, prefix, column string, exact []byte) error {
+	row := c.Row
+	if prefix == Before && c.hasRows && c.Before.Value != nil {
+		row = c.Before
 	}
+	switch field, has := row.Field(column); {
+	case !has && fieldNames(r.Value) != nil: // the column is not written
+		return nil
+	case prefix == unchangedHeader:
+		return x.NoteUnchanged(t, r, column)
+	case has:
+		return x.NoteField(t, r, column, field, exact)
+	}
+	return t.Losses.Check(connect.Loss{Table: r.From.Topic, Column: column, Cause: approximated, Remedy: leaveOut})
 }
 
-// NoteField reports a column that is written with its field instead of the source's exact text.
-func (x *Inexact) NoteField(t *connect.Task, r *connect.Record, column string, field connect.Data, exact []byte) {
-	if x.values.isNew(r, column) && !isSameValue(field, exact) {
-		x.report(t, r, column, inexactCause(After, string(exact), field.Value, true))
+// NoteUnchanged checks a column that is written without its unchanged long value.
+func (Inexact) NoteUnchanged(t *connect.Task, r *connect.Record, column string) error {
+	return t.Losses.Check(connect.Loss{Table: r.From.Topic, Column: column,
+		Cause:  "an unchanged long value is a placeholder",
+		Remedy: "give the source's table REPLICA IDENTITY FULL for later changes"})
+}
+
+// NoteField checks a column that is written with its field instead of the source's exact text.
+func (Inexact) NoteField(t *connect.Task, r *connect.Record, column string, field connect.Data, exact []byte) error {
+	if isSameValue(field, exact) {
+		return nil
 	}
+	return t.Losses.Check(connect.Loss{Table: r.From.Topic, Column: column,
+		Cause: inexactCause(string(exact), field.Value), Remedy: leaveOut})
 }
 
 // NoteKeyField is [Inexact.NoteKey] for a field that stands in for the source's exact text.
-func (x *Inexact) NoteKeyField(t *connect.Task, r *connect.Record, column string, field connect.Data, exact []byte) {
-	if x.keys.isNew(r, column) && !isSameValue(field, exact) && !IsUnsigned(field, exact) {
-		x.NoteKey(t, r, column, inexactCause(After, string(exact), field.Value, true))
+func (x Inexact) NoteKeyField(t *connect.Task, r *connect.Record, column string, field connect.Data,
+	exact []byte) error {
+	if isSameValue(field, exact) || IsUnsigned(field, exact) {
+		return nil
 	}
+	return x.NoteKey(t, r, column, inexactCause(string(exact), field.Value))
 }
 
-// NoteKey reports a column by which rows are replaced or deleted, if another key could be stored as
-// the same value. A refusal would also stop the tables in which no keys collide, and another stored
-// form would miss their earlier rows.
-func (x *Inexact) NoteKey(t *connect.Task, r *connect.Record, column, cause string) {
-	if !x.keys.isNew(r, column) {
-		return
-	}
-	const remedy = "compare the row counts, and if they differ, copy the table again with another key or type"
-	id := columnID(r, column)
-	t.Log.Warn("a key is not stored exactly, so rows may have been merged", "topic", id[0], "column", id[1],
-		"cause", cause, "partition", r.From.Number, "offset", r.Offset, "remedy", remedy)
-	t.Report(tablestatus.InexactKeys, "rows may have been merged by "+x.keys.add(id, cause)+"; "+remedy)
+// NoteKey checks a column by which rows are replaced or deleted, if another key could be stored as
+// the same value. Another stored form is no remedy, since it would miss the earlier rows.
+func (Inexact) NoteKey(t *connect.Task, r *connect.Record, column, cause string) error {
+	return t.Losses.Check(connect.Loss{Table: r.From.Topic, Column: column,
+		Cause:  "rows with different keys could replace each other, since " + cause,
+		Remedy: "copy the table again with another key or type"})
 }
 
 // IsUnsigned reports whether a negative field has the bits of the unsigned number in an exact text.
@@ -99,44 +104,32 @@ func IsUnsigned(field connect.Data, exact []byte) bool {
 
 // isSameValue reports whether an exact text only confirms a field, or adds zeros to its fraction.
 func isSameValue(field connect.Data, exact []byte) bool {
-	number, _ := field.Value.(string)
-	if unscaled, scale, isDecimal := convert.Decimal(field); isDecimal {
-		number = convert.DecimalText(unscaled, scale)
+	number, isText := fieldText(field)
+	if IsPlaceholder(field.Value) || (isText && number == string(exact)) {
+		return true
 	}
 	if !strings.Contains(number, ".") {
 		number += "."
 	}
 	zeros, hasNumber := strings.CutPrefix(string(exact), number)
-	return IsPlaceholder(field.Value) || (hasNumber && strings.Trim(zeros, "0") == "")
+	return hasNumber && strings.Trim(zeros, "0") == ""
 }
 
-func columnID(r *connect.Record, column string) [2]string {
-	return [2]string{r.From.Topic, text.Clip(column, 100)}
-}
-
-func (l *columnList) isNew(r *connect.Record, column string) bool {
-	const columnsMax = 10_000
-	return len(l.seen) < columnsMax && !l.seen[columnID(r, column)]
-}
-
-// add returns the text of the whole list.
-func (l *columnList) add(id [2]string, cause string) string {
-	const listedMax = 10
-	if l.seen == nil {
-		l.seen = map[[2]string]bool{}
+// fieldText returns a string or a decimal, also a VariableScaleDecimal that has lost its schema.
+func fieldText(field connect.Data) (string, bool) {
+	if unscaled, scale, isDecimal := convert.Decimal(field); isDecimal {
+		return convert.DecimalText(unscaled, scale), true
 	}
-	l.seen[id] = true
-	if len(l.notes) < listedMax {
-		l.notes = append(l.notes, id[0]+" "+text.Escape(id[1])+" ("+cause+")")
+	if scale, hasScale := field.Field("scale"); hasScale {
+		const bytesMax = 1 << 10
+		n, isInteger := convert.Int64(scale.Value)
+		unscaled, err := base64.StdEncoding.DecodeString(convert.TextField(field, "value"))
+		if isInteger && err == nil && len(unscaled) > 0 && len(unscaled) <= bytesMax && int64(int16(n)) == n {
+			return convert.DecimalText(unscaled, int(n)), true
+		}
 	}
-	return text.Plural(len(l.seen), "column") + ": " + strings.Join(l.notes, ", ")
-}
-
-func (x *Inexact) report(t *connect.Task, r *connect.Record, column, cause string) {
-	id := columnID(r, column)
-	t.Log.Warn("a column is written without its exact value", "topic", id[0], "column", id[1], "cause", cause,
-		"partition", r.From.Number, "offset", r.Offset)
-	t.Report("inexact columns", x.values.add(id, cause))
+	text, isText := field.Value.(string)
+	return text, isText
 }
 
 func countNulls(array any) (count int) {
@@ -149,19 +142,19 @@ func countNulls(array any) (count int) {
 	return count
 }
 
-// inexactCause describes a header without quoting its value.
-func inexactCause(prefix, value string, field any, hasField bool) string {
-	isNull, lower := hasField && field == nil, strings.ToLower(value)
+const approximated, leaveOut = "its field has an approximation", "leave the column out"
+
+// inexactCause describes the difference between an exact text and a field, and quotes neither.
+func inexactCause(exact string, field any) string {
+	lower := strings.ToLower(exact)
 	isSpecial := strings.Contains(lower, "nan") || strings.Contains(lower, "infinity")
 	switch {
-	case prefix == unchangedHeader:
-		return "an unchanged long value is a placeholder"
-	case strings.HasPrefix(value, "{{"), strings.HasPrefix(value, "[") && strings.Contains(value, "]={"):
+	case strings.HasPrefix(exact, "{{"), strings.HasPrefix(exact, "[") && strings.Contains(exact, "]={"):
 		return "an array loses its dimensions and bounds"
-	case isSpecial && (isNull || countNulls(field) > strings.Count(value, "NULL")):
+	case isSpecial && (field == nil || countNulls(field) > strings.Count(exact, "NULL")):
 		return "NaN or an infinity becomes null"
-	case isNull:
+	case field == nil:
 		return "a value that its field cannot hold becomes null"
 	}
-	return "its field has an approximation"
+	return approximated
 }
