@@ -49,6 +49,20 @@ func (e *Events) AddDelete(ctx context.Context, task *connect.SourceTask, t *Tab
 	return err
 }
 
+// AddTruncate appends a truncate. A compacted topic takes no record without a key, so that is a loss.
+func (e *Events) AddTruncate(ctx context.Context, task *connect.SourceTask, t *Table, source *connect.Struct) error {
+	isCompacted, err := task.IsCompacted(ctx, t.Topic)
+	switch {
+	case err != nil:
+		return err
+	case isCompacted:
+		return e.options.Losses.Check(connect.Loss{Table: t.String(), Consent: skipTruncates,
+			Cause: "its rows were removed, and its compacted topic cannot take a truncate, so copies would keep them"})
+	}
+	e.Add(t, cdc.Truncate, nil, nil, source)
+	return nil
+}
+
 // textOf returns "" unless a struct has a string in a field.
 func textOf(s *connect.Struct, name string) (text string) {
 	if at := slices.IndexFunc(s.Schema.Fields, func(f connect.Field) bool { return f.Name == name }); at >= 0 {

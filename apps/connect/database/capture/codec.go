@@ -13,12 +13,23 @@ import (
 // that text. The value can then also be an [Inexact], or an error that fails the task.
 type Decoder func(text string) (value any, isExact bool)
 
-// Inexact is a decoder's result for a cell in a binary form, which is of no use in a header.
+// Inexact is a decoder's result for a cell in a binary form, which is of no use in a header, or for
+// a value that its field would misrepresent.
 type Inexact struct {
-	// Value is that of the field: nil, or an approximation.
+	// Value is the field: nil, or an approximation.
 	Value any
 	// Text is the exact value, as the database writes it.
 	Text string
+	// Cause, unless it is empty, is the [connect.Loss.Cause] for a field that consumers would take for
+	// another value. Such a value stops the task unless the user has set exact.value.headers.
+	Cause string
+	// OmitsHeader leaves the header out once the user has accepted that loss.
+	OmitsHeader bool
+}
+
+// Misfit returns a decoder's result for a value that its field would misrepresent.
+func (o *Options) Misfit(field any, exact, cause string) (value any, isExact bool) {
+	return Inexact{Value: field, Text: exact, Cause: cause, OmitsHeader: !o.HasExactHeaders}, false
 }
 
 // Codec is the schema of a type, with its decoder.

@@ -44,7 +44,7 @@ type Events struct {
 	Bytes int
 	// sync is nil without table.sync.
 	sync *Sync
-	// err is the first error of a decoder. No batch is flushed after it, unless sync takes it.
+	// err is the first error of a decoder, or a loss. No batch is flushed after it, unless sync takes it.
 	err error
 	// connector and prefix are strings for the field "source".
 	connector, prefix any
@@ -136,9 +136,14 @@ func (e *Events) FillSource(values []any, database any, at time.Time) {
 		at.UnixMicro(), at.UnixNano()})
 }
 
-// noteInexact returns the field for a decoder's result that is not exact, and marks the event.
+// noteInexact returns the field for a decoder's result that is not exact. It marks the event, or
+// fails the batch.
 func (e *Events) noteInexact(t *Table, c *Column, image cdc.Image, value any, text string) any {
+	hasHeader := c.hide == nil
 	switch v := value.(type) {
+	case *connect.LossError:
+		e.err = cmp.Or(e.err, error(v))
+		return nil
 	case error:
 		if e.err == nil {
 			e.err = fmt.Errorf("a value of %s.%s cannot be decoded: %w", t, c.Name, v)
@@ -147,11 +152,25 @@ func (e *Events) noteInexact(t *Table, c *Column, image cdc.Image, value any, te
 	case Inexact:
 		value = v.Value
 		text = v.Text
+		if hasHeader && v.Cause != "" && !e.options.HasExactHeaders {
+			hasHeader = !e.acceptsMisfit(t, c, image, v.Cause) || !v.OmitsHeader
+		}
 	}
-	if c.hide == nil {
+	if hasHeader {
 		e.Marks.Exact(image, c.fieldName, text)
 	}
 	return value
+}
+
+// acceptsMisfit reports whether the user accepts a field that misrepresents its value, and otherwise
+// fails the batch. An old value never does that, so an update or delete can remove it from a table.
+func (e *Events) acceptsMisfit(t *Table, c *Column, image cdc.Image, cause string) bool {
+	err := e.options.Losses.Check(connect.Loss{Table: t.String(), Column: c.Name, Cause: cause,
+		Remedy: "set " + exactSetting + "=true to carry the value in a header", Consent: exactSetting + "=false"})
+	if image != cdc.Before {
+		e.err = cmp.Or(e.err, err)
+	}
+	return err == nil
 }
 
 // decode returns some columns of a row. It marks the values that are not exact.

@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -65,5 +66,50 @@ func TestNoBatchFollowsADecodersError(t *testing.T) {
 	e.Add(table, cdc.Create, nil, rowOf("1a"), nil)
 	if err := NewFeed(t.Context()).Send(t.Context(), e, nil, nil); !errors.Is(err, fault) {
 		t.Errorf("got %v, want the decoder's error", err)
+	}
+}
+
+func TestMisfitNeedsASetting(t *testing.T) {
+	for _, c := range []struct{ settings, before, after, want string }{
+		{"", "", "1z", "stop"},
+		{"", "1z", "1a", "header"},
+		{"accept.loss=shop.a.k", "", "1z", "stop"},
+		{"accept.loss=shop.a.v", "", "1z", "field"},
+		{"exact.value.headers=false", "1z", "1z", "field"},
+		{"exact.value.headers=true", "", "1z", "header"},
+	} {
+		o := newTestOptions(t, c.settings)
+		value := NewCodec(connect.TypeString, "", func(text string) (any, bool) {
+			if text == "z" {
+				return o.Misfit("a", text, "it does not fit")
+			}
+			return text, true
+		})
+		table := &Table{Schema: "shop", Name: "a", Source: SourceSchema("Source"),
+			Columns: []*Column{{Name: "k", Codec: TextCodec("")}, {Name: "v", Codec: value}}}
+		if err := o.Prepare(table); err != nil {
+			t.Fatal(err)
+		}
+		e, got := NewEvents(o, "test"), "field"
+		e.Add(table, cdc.Update, rowOf(c.before), rowOf(c.after), nil)
+		if loss, stops := errors.AsType[*connect.LossError](e.err); stops && loss.Name() == "shop.a.v" {
+			got = "stop"
+		} else if len(e.Records[0].Headers) > len(e.Headers()) {
+			got = "header"
+		}
+		if got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+func TestCompactedTopicTakesNoTruncate(t *testing.T) {
+	for _, isCompacted := range []bool{false, true} {
+		e, table := newTestEvents(t, TextCodec(""))
+		task := &connect.SourceTask{IsCompacted: func(context.Context, string) (bool, error) { return isCompacted, nil }}
+		err := e.AddTruncate(t.Context(), task, table, nil)
+		if strings.Contains(fmt.Sprint(err), skipTruncates) != isCompacted || (len(e.Records) == 0) != isCompacted {
+			t.Errorf("compacted=%v: %d records, and %v", isCompacted, len(e.Records), err)
+		}
 	}
 }

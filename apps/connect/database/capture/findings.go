@@ -28,7 +28,7 @@ func (found Findings) Report(task *connect.SourceTask, t *Table) {
 		task.Log.Warn("tables need attention", "problem", f.Detail, "tables", text.Escape(f.Subject))
 		task.Report(f.Detail, Abridge(found[f.Detail], map[string]string{
 			KeyNotUnique: ": without a unique index, a copy by key loses rows that share one",
-			NotMasked:    ": masks apply only to text columns, and not to the keys of records",
+			NotMasked:    ": masks apply only to text columns, and not to keys or to columns that are computed from them",
 			UnknownTypes: ": these columns are left out without include.unknown.datatypes=true or other.types.mode=text",
 		}[f.Detail]))
 	}

@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"cmp"
 	"crypto/md5"
 	"crypto/sha1"
 	"crypto/sha256"
@@ -18,6 +19,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
+	"github.com/troupe-broker/troupe/apps/connect/tables/tablesync"
 	"github.com/troupe-broker/troupe/internal/format/pattern"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -102,10 +104,11 @@ func findHash(name string) (func() hash.Hash, error) {
 	return found, nil
 }
 
-// ApplyMask gives a column the first mask that matches one of its full names. Masks and hashes need
-// a text column: an expression passes over others, as in Debezium, and a name is refused. With
-// strict.masks, the expression is refused too.
-func (o *Options) ApplyMask(t *Table, i int, names []string) error {
+// ApplyMask gives a column the first mask that matches one of its full names. A mask or hash hides
+// neither a key nor another type than text, so it is refused for those. With strict.masks=false, it
+// is refused only for a column of another type that it names.
+func (o *Options) ApplyMask(t *Table, i int, names []string) (err error) {
+	const noText = "is no text column, so it cannot be masked: put it in column.exclude.list"
 	c := t.Columns[i]
 	at := slices.IndexFunc(o.masks, func(m mask) bool { return slices.ContainsFunc(names, m.columns.Match) })
 	if at < 0 {
@@ -120,18 +123,68 @@ func (o *Options) ApplyMask(t *Table, i int, names []string) error {
 		if field.Type == connect.TypeString || c.IsBinary {
 			c.hide = m.truncate
 		}
-	case !c.IsText && (o.Bool("strict.masks") || slices.ContainsFunc(names, m.columns.Names)):
-		return connect.Invalid(m.setting, "%s.%s is no text column, so it cannot be masked: put it in column.exclude.list", t, c.Name)
+	case !c.IsText && slices.ContainsFunc(names, m.columns.Names):
+		return connect.Invalid(m.setting, "%s.%s %s", t, c.Name, noText)
 	default:
 		field = field.With("masked", "true")
+		c.maskSetting = m.setting
 		if c.IsText {
 			c.hide = m.replacer(length)
 		}
-		if c.hide == nil || slices.Contains(t.Key, i) {
-			t.Findings = append(t.Findings, Finding{NotMasked, t.String() + "." + c.Name})
+		switch {
+		case slices.Contains(t.Key, i):
+			err = o.noteLeak(t, c, m.setting, "is masked, but record keys would show it: choose another key "+
+				"with message.key.columns")
+		case !c.IsText:
+			err = o.noteLeak(t, c, m.setting, noText)
 		}
 	}
 	c.Field = &field.Schema
+	return err
+}
+
+// noteLeak refuses a column whose values pass a mask, unless strict.masks is false. A sync leaves
+// that to [Table.SyncShape], so that only this table stops.
+func (o *Options) noteLeak(t *Table, c *Column, setting, problem string) error {
+	name := t.String() + "." + c.Name
+	if o.Bool("strict.masks") && !tablesync.IsOn(o.Config) {
+		return connect.Invalid(setting, "%s %s, or let it through with strict.masks=false", name, problem)
+	}
+	t.Findings = append(t.Findings, Finding{NotMasked, name})
+	t.leak = cmp.Or(t.leak, errors.New(name+" "+problem))
+	return nil
+}
+
+// checkGenerated looks for a column without a mask that is computed from a masked one.
+func (o *Options) checkGenerated(t *Table) error {
+	for _, i := range slices.Concat(t.Fields, t.Key) {
+		c := t.Columns[i]
+		if input := t.maskedInput(c, map[*Column]bool{}); input != nil && c.maskSetting == "" {
+			problem := "is computed from the masked column " + input.Name + ": mask it too or put it in column.exclude.list"
+			if err := o.noteLeak(t, c, input.maskSetting, problem); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// maskedInput returns a masked column from which another is computed, directly or not, or nil.
+func (t *Table) maskedInput(c *Column, seen map[*Column]bool) *Column {
+	for _, name := range c.Inputs {
+		at := slices.IndexFunc(t.Columns, func(other *Column) bool { return other.Name == name })
+		if at < 0 || seen[t.Columns[at]] {
+			continue
+		}
+		input := t.Columns[at]
+		seen[input] = true
+		if input.maskSetting != "" {
+			return input
+		}
+		if masked := t.maskedInput(input, seen); masked != nil {
+			return masked
+		}
+	}
 	return nil
 }
 

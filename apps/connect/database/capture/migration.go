@@ -3,8 +3,6 @@ package capture
 import (
 	"cmp"
 	"slices"
-
-	"github.com/troupe-broker/troupe/apps/connect/tables/tablestatus"
 )
 
 // ChangeKind is a way in which a statement affects a table without events.
@@ -30,7 +28,13 @@ const (
 	ValuesChanged
 	// KeyChanged gives later events of a row another key than its earlier events.
 	KeyChanged
+	// KeyRedeclared keeps the values of keys, and gives them another schema.
+	KeyRedeclared
 	RowsRemoved
+	// TableGone has left its name without a table. Copies stay as they are.
+	TableGone
+	// TableEmptied has put a new, empty table under a name that had rows.
+	TableEmptied
 	RowsAdded
 	// TableRenamed has moved captured rows to a name that had no table.
 	TableRenamed
@@ -65,10 +69,10 @@ func (k ChangeKind) OfColumn(name string) Change {
 // Because returns a change with a cause.
 func (k ChangeKind) Because(cause string) Change { return Change{k, cause} }
 
-// The causes of [KeyChanged].
+// The causes of [KeyChanged] and [KeyRedeclared].
 const (
 	OtherKeyForm   = "the key has another form, so rows can stay under their old keys"
-	OtherKeySchema = "only if its topic is compacted: the key has another schema, so tombstones miss older records"
+	OtherKeySchema = "the key has another schema, so tombstones miss the older records of a compacted topic"
 )
 
 // Migration is what has happened under a table's name. Consumers know tables and columns only by
@@ -77,8 +81,25 @@ type Migration struct {
 	// Table is the full name.
 	Table string
 	// HasKey is set if a row that is read again replaces its earlier version in copies.
-	HasKey  bool
-	Changes []Change
+	HasKey bool
+	// IsCompacted is set if the table's topic is. It matters only if [Migration.NeedsTopic].
+	IsCompacted bool
+	Changes     []Change
+}
+
+// NeedsTopic reports whether the verdict depends on IsCompacted.
+func (m Migration) NeedsTopic() bool {
+	return m.causeOf(RowsRemoved, TableEmptied, KeyChanged, KeyRedeclared) != ""
+}
+
+// causeOf returns the cause of the last change of some kinds, or "".
+func (m Migration) causeOf(kinds ...ChangeKind) (cause string) {
+	for _, c := range m.Changes {
+		if slices.Contains(kinds, c.Kind) {
+			cause = cmp.Or(c.Cause, notUnderstood)
+		}
+	}
+	return cause
 }
 
 // isHarmless reports whether a sink that knows the table's shape can apply the change in place.
@@ -91,7 +112,7 @@ const notUnderstood = "its DDL was not understood"
 // Harm returns the cause for which a synced table needs a new generation, or "".
 func (m Migration) Harm() string {
 	for _, c := range m.Changes {
-		if c.Kind == KeyChanged {
+		if c.Kind == KeyChanged || c.Kind == KeyRedeclared {
 			return "its key has changed"
 		}
 		if !c.isHarmless() {
@@ -99,70 +120,6 @@ func (m Migration) Harm() string {
 		}
 	}
 	return ""
-}
-
-// Verdict is the decision about a migration. It is zero for a harmless migration.
-type Verdict struct {
-	ReadsAgain bool
-	Notes      []Note
-}
-
-// Judge decides whether a migration is harmless, what the status reports, and whether the table is
-// read again.
-func (o *Options) Judge(m Migration) (v Verdict) {
-	var altered, filled string
-	obstacle := o.obstacleToReading(m)
-	for _, c := range m.Changes {
-		switch c.Kind {
-		case DefaultAdded:
-			filled = c.Cause
-		case RowsRemoved, KeyChanged:
-			v.Notes = append(v.Notes, Note{Detail: tablestatus.MissingDeletes, Table: m.Table, Cause: c.Cause})
-		case RowsAdded, TableRenamed, PartitionAttached:
-			if c.Kind != PartitionAttached && obstacle == "" {
-				altered = c.Cause
-			} else {
-				v.Notes = append(v.Notes, Note{Detail: tablestatus.MissingRows, Table: m.Table, Cause: c.Cause})
-			}
-		default:
-			if !c.isHarmless() {
-				altered = cmp.Or(c.Cause, notUnderstood)
-			}
-		}
-	}
-	note := Note{Detail: AlteredColumns, Table: m.Table, Cause: cmp.Or(altered, filled), Outcome: ReadAgain}
-	switch {
-	case note.Cause == "":
-		return v
-	case altered == "" && !o.Bool("snapshot.added.defaults"): // instant DDL must not pause the stream
-		note.Outcome = notReadAgain + " without snapshot.added.defaults, so copies lack it in older rows"
-	case obstacle != "":
-		note.Outcome = notReadAgain + ", so copies differ: " + obstacle
-	}
-	return Verdict{ReadsAgain: note.Outcome == ReadAgain, Notes: append(v.Notes, note)}
-}
-
-// obstacleToReading returns why a migrated table is not read again, or "".
-func (o *Options) obstacleToReading(m Migration) string {
-	switch {
-	case !m.HasKey:
-		return "without a key, its rows would repeat"
-	case !o.ReadsRows():
-		return "snapshot.mode is " + o.Text("snapshot.mode")
-	case !o.IsSnapshotted(m.Table):
-		return "snapshot.include.collection.list lacks it"
-	case !o.Bool("snapshot.altered.tables") && !o.Bool("snapshot.added.defaults"):
-		return "snapshot.altered.tables is false"
-	case o.Text("snapshot.altered.scope") == "values" && !slices.ContainsFunc(m.Changes, o.bringsValues):
-		return "snapshot.altered.scope is values"
-	}
-	return ""
-}
-
-// bringsValues reports whether a change is in the scope "values".
-func (o *Options) bringsValues(c Change) bool {
-	isFilled := c.Kind == DefaultAdded || c.Kind == ColumnFilled || c.Kind == ColumnReplaced
-	return c.Kind == ValuesChanged || c.Kind == RowsAdded || (isFilled && o.Bool("snapshot.added.defaults"))
 }
 
 // ReadsRows reports whether the first start reads the rows that exist.

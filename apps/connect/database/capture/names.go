@@ -86,17 +86,32 @@ func Unquote(name string) string {
 	return strings.ReplaceAll(strings.TrimSpace(name), `"`, "")
 }
 
-// CheckTopicNames refuses two tables with one topic, whose rows would replace each other by key.
-// Each table is given as its schema or database, and its name.
+// CheckTopicNames refuses two tables with one topic, whose rows would replace each other by key,
+// unless accept.loss names either. Each table is given as its schema or database, and its name.
 func (o *Options) CheckTopicNames(tables [][2]string) error {
 	byTopic := map[string]string{}
 	for _, t := range tables {
-		topic, name := o.TopicName(o.Prefix, t[0], t[1]), text.Escape(t[0]+"."+t[1])
+		topic, name := o.TopicName(o.Prefix, t[0], t[1]), t[0]+"."+t[1]
 		if other, isTaken := byTopic[topic]; isTaken {
-			return connect.Invalid("table.exclude.list", "%s and %s would share a topic, %s: "+
-				"exclude one, and capture it with another topic.prefix", other, name, topic)
+			if err := o.checkSharedTopic(other, name, topic); err != nil {
+				return err
+			}
 		}
 		byTopic[topic] = name
 	}
 	return nil
+}
+
+func (o *Options) checkSharedTopic(first, second, topic string) error {
+	const cause = "it shares a topic with another table, so rows with equal keys replace each other"
+	remedy := "exclude one, and capture it with another topic.prefix"
+	if !tablesync.IsOn(o.Config) {
+		if o.Losses.Check(connect.Loss{Table: first, Cause: cause}) == nil ||
+			o.Losses.Check(connect.Loss{Table: second, Cause: cause}) == nil {
+			return nil
+		}
+		remedy += ", or name one in " + connect.AcceptLossSetting
+	}
+	return connect.Invalid("table.exclude.list", "%s and %s would share a topic, %s: %s",
+		text.Escape(first), text.Escape(second), topic, remedy)
 }

@@ -17,11 +17,18 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-const overridesSetting = "snapshot.select.statement.overrides"
+const (
+	overridesSetting = "snapshot.select.statement.overrides"
+	alteredSetting   = "snapshot.altered.tables"
+	defaultsSetting  = "snapshot.added.defaults"
+	exactSetting     = "exact.value.headers"
+)
 
 // Options are the common settings of a connector, parsed.
 type Options struct {
 	connect.Config
+	// Losses is the task's.
+	Losses *connect.Losses
 	// Prefix is topic.prefix.
 	Prefix          string
 	Tables, Columns Filter
@@ -47,10 +54,12 @@ type Options struct {
 type CustomKey struct{ Table, Columns pattern.List }
 
 // NewOptions parses the [Settings] with the same qualifier. It returns options with an error too.
-func NewOptions(c connect.Config, qualifier string) (*Options, error) {
+func NewOptions(t *connect.Task, qualifier string) (*Options, error) {
+	c := t.Config
 	p := &parser{Config: c, qualifier: qualifier}
 	o := &Options{
 		Config:          c,
+		Losses:          t.Losses,
 		Prefix:          TopicPrefix(c),
 		Tables:          p.filter("table"),
 		Columns:         p.filter("column"),
@@ -60,7 +69,7 @@ func NewOptions(c connect.Config, qualifier string) (*Options, error) {
 		SignalTables:    p.signalTables(),
 		Skipped:         strings.ReplaceAll(c.Text("skipped.operations"), "none", ""),
 		SkipsUnchanged:  c.Bool("skip.messages.without.change"),
-		HasExactHeaders: c.Bool("exact.value.headers"),
+		HasExactHeaders: c.Bool(exactSetting),
 		IsAllOptional:   c.Bool("optional.columns"),
 		hasTombstones:   c.Bool("tombstones.on.delete"),
 		masks:           p.masks(),

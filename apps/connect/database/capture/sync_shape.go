@@ -26,6 +26,9 @@ func (t *Table) SyncShape(typeOf func(column int) string) (*tablesync.Shape, err
 		}
 		shape.Key = append(shape.Key, c.fieldName)
 	}
+	if t.leak != nil {
+		return nil, fmt.Errorf("%w, or --exclude-columns", t.leak)
+	}
 	if shape.Columns == nil {
 		return nil, fmt.Errorf("%s has no captured column", t)
 	}

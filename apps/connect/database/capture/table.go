@@ -29,6 +29,8 @@ type Table struct {
 	Topic    string
 	Findings []Finding
 
+	// leak is nil unless a mask lets a value of the table through.
+	leak error
 	// schemaName begins the names of its schemas.
 	schemaName string
 	// isAllOptional makes each field of a row optional, so that a new key does not change its schema.
@@ -55,11 +57,15 @@ type Column struct {
 	// Placeholder returns the field for an [UnchangedCell], and whether it needs no header. It can be
 	// nil if the database has no such cells.
 	Placeholder func() (value any, isPlain bool)
+	// Inputs names the columns from which a generated column is computed.
+	Inputs []string
 
 	// fieldName is its name in events.
 	fieldName string
 	// hide is nil unless a mask changes its values in "before" and "after".
 	hide func(any) any
+	// maskSetting names the mask or hash that matches it, if there is one.
+	maskSetting string
 }
 
 // String returns the table's full name.
@@ -89,7 +95,7 @@ func (o *Options) Seal(t *Table) error {
 		c.Field = cmp.Or(c.Field, &c.Codec.Schema)
 	}
 	t.shape = t.newShape(make([]byte, len(t.Columns)))
-	return t.checkFieldNames()
+	return cmp.Or(t.checkFieldNames(), o.checkGenerated(t))
 }
 
 // CustomKey returns the columns of message.key.columns, or nil. It needs only the names.

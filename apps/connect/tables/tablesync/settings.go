@@ -42,7 +42,7 @@ var (
 		"hstore.handling.mode": "json", "other.types.mode": "text", "bigint.unsigned.handling.mode": "precise",
 		"time.precision.mode": "adaptive_time_microseconds", "enable.time.adjuster": "false",
 		"field.name.adjustment.mode": "none", "extended.headers.enabled": "true",
-		"skip.messages.without.change": "false", "topic.collisions": "fail",
+		"skip.messages.without.change": "false",
 	}
 	fixedForSinks = map[string]string{"key.order": "false"}
 )

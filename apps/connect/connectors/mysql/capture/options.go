@@ -44,7 +44,7 @@ func newOptions(t *connect.Task) (*options, error) {
 		readerID: cmp.Or(uint32(c.Int("database.server.id")), ownID)}
 	o.syncsTables = tablesync.IsOn(c)
 	var errs [7]error
-	o.Options, errs[0] = core.NewOptions(c, "DATABASE")
+	o.Options, errs[0] = core.NewOptions(t, "DATABASE")
 	o.server, errs[1] = mysql.DatabaseServer(t)
 	o.databases, errs[2] = core.ParseFilter(c, "database")
 	o.values, errs[3] = values.NewOptions(o.Options)

@@ -28,7 +28,7 @@ func optionsOf(settings string) (*Options, error) {
 	if err != nil {
 		return nil, err
 	}
-	common, err := core.NewOptions(p.Config, "DATABASE")
+	common, err := core.NewOptions(new(p.Task("", 0)), "DATABASE")
 	if err != nil {
 		return nil, err
 	}

@@ -56,15 +56,12 @@ func settings() []connect.Setting {
 			Doc: "What stands for an unchanged long value: a text, or hex: and its bytes."},
 		{Name: "reselect.unavailable.values", Default: "true", Choices: []string{"true", "false", "always"},
 			Doc: "Reads unchanged long values again after a changed key, and for a compacted topic. With always, for every update."},
-		{Name: "snapshot.added.defaults", Kind: connect.Boolean, Default: "false",
-			Doc: "Whether a table is read again if it gets a column with a constant default."},
 	}
 }
 
 func snapshotSettings() []connect.Setting {
 	return []connect.Setting{
 		core.Toggle("snapshot.generated.columns", "false", "Whether the rows of a snapshot have generated columns, which changes lack."),
-		core.Toggle("snapshot.altered.tables", "true", "Whether a table is read again after a migration has changed its rows."),
 		core.Toggle(gapsSetting, "true",
 			"Whether a table is read whenever its topic may lack changes, in every snapshot.mode."),
 		{Name: allowedSetting,

@@ -44,7 +44,7 @@ func newOptions(t *connect.Task) (*options, error) {
 	from := func(name string) postgres.Value {
 		return postgres.Value{Setting: "database." + name, Text: strings.TrimSpace(c.Text("database." + name))}
 	}
-	common, ofCommon := core.NewOptions(c, qualifier)
+	common, ofCommon := core.NewOptions(t, qualifier)
 	schemas, ofSchemas := core.ParseFilter(c, "schema")
 	prefixes, ofPrefixes := core.ParseFilter(c, "message.prefix")
 	identities, errs := parseIdentityRules(c)
