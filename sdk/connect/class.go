@@ -44,7 +44,7 @@ type Use struct {
 }
 
 // Converter turns keys or values into bytes and back. nil stays nil. An error counts as a bad
-// record, unless it is [Unavailable].
+// record, unless it is [Unavailable] or a *[LossError].
 type Converter interface {
 	Encode(ctx context.Context, topic string, d Data) ([]byte, error)
 	// Decode may keep data.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/apps/connect/connectors/files"
 	"github.com/troupe-broker/troupe/apps/connect/connectors/objects"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
@@ -46,13 +47,38 @@ func TestSteppingOverABadRecordLosesNoOther(t *testing.T) {
 	})
 }
 
-func TestADroppedTruncateIsReported(t *testing.T) {
+func TestATaskContinuesAtALossOnceItIsAccepted(t *testing.T) {
+	t.Parallel()
+	c, file := connecttest.Start(t, files.Sink()), "out.txt"
+	c.Broker.CreateTopic("in", 1)
+	c.Broker.Write("in", records(`{"op":"c","source":{},"after":{"id":1}}`, `{"op":"t","source":{}}`,
+		`{"op":"c","source":{},"after":{"id":2}}`)...)
+	settings := []string{"connector.class=FileStreamSink", "topics=in", "file=" + filepath.Join(c.Dir, file),
+		"value.converter=JsonConverter", "transforms=u", "transforms.u.type=ExtractNewRecordState"}
+	for _, tolerance := range []string{"none", "all"} {
+		c.Put("out", append(settings, "errors.tolerance="+tolerance)...)
+		c.AwaitError("out", "accept.loss=in")
+		if task := c.Status("out").Tasks[0]; strings.Contains(task.Error, "errors.tolerance") || task.Skipped > 0 {
+			t.Errorf("a loss counts as a bad record: %+v", task)
+		}
+	}
+	c.Put("out", append(settings, "accept.loss=in")...)
+	c.Await("both rows once, and the report", func() bool {
+		lines, _ := os.ReadFile(filepath.Join(c.Dir, file))
+		return string(lines) == "{\"id\":1}\n{\"id\":2}\n" &&
+			strings.Contains(c.Status("out").Tasks[0].Details["accepted losses"], "in (a truncate")
+	})
+}
+
+func TestNoSettingLetsAMaskMissItsField(t *testing.T) {
 	t.Parallel()
 	c := connecttest.Start(t, new(collector).connector())
 	c.Broker.CreateTopic("in", 1)
-	c.Broker.Write("in", records(`{"op":"t","source":{}}`)...)
-	c.Put("out", "connector.class=CollectorSink", "topics=in", "transforms=u", "transforms.u.type=ExtractNewRecordState")
-	c.Await("the report", func() bool {
-		return strings.Contains(c.Status("out").Tasks[0].Details["dropped truncate"], "one of in,")
-	})
+	c.Broker.Write("in", records(`{"after":{"ssn":"secret"}}`)...)
+	c.Put("out", "connector.class=CollectorSink", "topics=in", "accept.loss=.*", "errors.tolerance=all",
+		"transforms=m", "transforms.m.type=MaskField$Value", "transforms.m.fields=ssn")
+	c.AwaitError("out", `"after.ssn" would pass`)
+	if task := c.Status("out").Tasks[0]; task.State != worker.Failed || task.Records+task.Skipped > 0 {
+		t.Errorf("the task has gone on: %+v", task)
+	}
 }

@@ -66,7 +66,7 @@ func compileAvro(use connect.Use, s format.Schema, _ format.Message) (*codec, er
 		}
 		return root.decode(payload)
 	}
-	return &codec{root.schema, encode, decode, compiler.nodes}, nil
+	return &codec{root.schema, encode, decode, compiler.nodes, new(recordLosses)}, nil
 }
 
 type avroCompiler struct {

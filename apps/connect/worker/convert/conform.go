@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/shared/scrub"
@@ -21,28 +22,36 @@ func sameShape(from, to *connect.Schema) bool {
 		slices.EqualFunc(from.Fields, to.Fields, sameField)
 }
 
-// conform returns data as a value of another schema. Fields are matched by name. A value that the
+// conformer fits data to the schema of a registry.
+type conformer struct {
+	prefersDefault bool
+	// field is the name of the innermost field, and found collects the losses.
+	field string
+	found *recordLosses
+}
+
+// value returns data as a value of another schema. Fields are matched by name. A value that the
 // schema cannot hold is an error.
-func conform(to *connect.Schema, d connect.Data, prefersDefault bool) (any, error) {
+func (c conformer) value(to *connect.Schema, d connect.Data) (any, error) {
 	var keys, items *connect.Schema
 	if d.Schema != nil {
 		keys, items = d.Schema.Keys, d.Schema.Items
 	}
 	switch {
 	case d.Value == nil:
-		return checked(to, nil, prefersDefault)
+		return checked(to, nil, c.prefersDefault)
 	case isUnion(to) && !isUnion(d.Schema):
-		return conformUnion(to, d, prefersDefault)
+		return c.union(to, d)
 	case to.Type <= connect.TypeBytes:
-		return conformScalar(to, d)
+		return c.scalar(to, d)
 	case to.Type == connect.TypeStruct && typeOf(d.Value) >= connect.TypeMap:
-		return conformStruct(to, d, prefersDefault)
+		return c.fields(to, d)
 	case to.Type != typeOf(d.Value):
 		return checked(to, d.Value, false)
 	case to.Type == connect.TypeArray:
 		list := slices.Clone(d.Value.([]any))
 		for i := range list {
-			item, err := conform(to.Items, connect.Data{Schema: items, Value: list[i]}, prefersDefault)
+			item, err := c.value(to.Items, connect.Data{Schema: items, Value: list[i]})
 			if err != nil {
 				return nil, err
 			}
@@ -52,8 +61,8 @@ func conform(to *connect.Schema, d connect.Data, prefersDefault bool) (any, erro
 	}
 	entries := slices.Clone(d.Value.(connect.Map))
 	for i, e := range entries {
-		key, keyErr := conform(to.Keys, connect.Data{Schema: keys, Value: e.Key}, prefersDefault)
-		value, err := conform(to.Items, connect.Data{Schema: items, Value: e.Value}, prefersDefault)
+		key, keyErr := c.value(to.Keys, connect.Data{Schema: keys, Value: e.Key})
+		value, err := c.value(to.Items, connect.Data{Schema: items, Value: e.Value})
 		if keyErr != nil || err != nil {
 			return nil, errors.Join(keyErr, err)
 		}
@@ -67,10 +76,12 @@ func isUnion(s *connect.Schema) bool {
 	return s != nil && (s.Name == avroUnionName || strings.HasPrefix(s.Name, protobufUnionPrefix))
 }
 
-func conformUnion(to *connect.Schema, d connect.Data, prefersDefault bool) (any, error) {
+func (c conformer) union(to *connect.Schema, d connect.Data) (any, error) {
 	values := make([]any, len(to.Fields))
+	earlier := *c.found
 	for i, f := range to.Fields {
-		if value, err := conform(f.Schema, d, prefersDefault); err == nil {
+		*c.found = earlier
+		if value, err := c.value(f.Schema, d); err == nil {
 			values[i] = value
 			return &connect.Struct{Schema: to, Values: values}, nil
 		}
@@ -78,7 +89,7 @@ func conformUnion(to *connect.Schema, d connect.Data, prefersDefault bool) (any,
 	return nil, errors.New("it fits no branch of the union")
 }
 
-func conformScalar(to *connect.Schema, d connect.Data) (any, error) {
+func (c conformer) scalar(to *connect.Schema, d connect.Data) (any, error) {
 	n, isInteger := Int64(d.Value)
 	number, isNumber := d.Value.(connect.Number)
 	if unscaled, scale, ok := Decimal(d); ok && (to.Name != "" || to.Type != connect.TypeBytes) {
@@ -89,16 +100,31 @@ func conformScalar(to *connect.Schema, d connect.Data) (any, error) {
 	case isInteger && d.Schema != nil && d.Schema.Name != "" && to.Name != "" && simpleName(d.Schema.Name) != simpleName(to.Name):
 		return nil, fmt.Errorf("it is a %s, and the schema has a %s", d.Schema.Name, to.Name)
 	case isNumber:
-		return valueBy(to, number)
+		return c.number(to, number)
 	case isInteger && typeOf(d.Value) != to.Type:
-		return valueBy(to, n)
+		return c.number(to, connect.Number(strconv.FormatInt(n, 10)))
 	case isFloat32 && to.Type == connect.TypeFloat64:
 		return float64(f), nil
 	}
 	return checked(to, d.Value, false)
 }
 
-func conformStruct(to *connect.Schema, d connect.Data, prefersDefault bool) (any, error) {
+func (c conformer) number(to *connect.Schema, number connect.Number) (any, error) {
+	value, err := valueBy(to, number)
+	var isLost bool
+	switch f := value.(type) {
+	case float32:
+		isLost = isRounded(string(number), float64(f), 32)
+	case float64:
+		isLost = isRounded(string(number), f, 64)
+	}
+	if isLost {
+		c.found.add(c.field, roundedFloat)
+	}
+	return value, err
+}
+
+func (c conformer) fields(to *connect.Schema, d connect.Data) (any, error) {
 	values, isGiven := make([]any, len(to.Fields)), make([]bool, len(to.Fields))
 	next := 0
 	for name, field := range Fields(d) {
@@ -109,7 +135,8 @@ func conformStruct(to *connect.Schema, d connect.Data, prefersDefault bool) (any
 		var err error
 		switch {
 		case i >= 0 && !isGiven[i]:
-			values[i], err = conform(to.Fields[i].Schema, field, prefersDefault)
+			c.field = name
+			values[i], err = c.value(to.Fields[i].Schema, field)
 			isGiven[i] = true
 			next = i + 1
 		case field.Value != nil:

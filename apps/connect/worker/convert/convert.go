@@ -16,7 +16,7 @@
 //
 // # JSON Schema
 //
-// Properties are optional unless "required", and those that the schema lacks are skipped. Connect's
+// Properties are optional unless "required", and one that the schema lacks is a loss. Connect's
 // schemas cannot express recursion, unions of several types, allOf, free-form objects or references
 // to other subjects. Such records are read whole, as plain JSON.
 package convert

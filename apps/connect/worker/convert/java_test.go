@@ -25,8 +25,8 @@ func TestJSONHasJavasBytesOnlyUnderJavasName(t *testing.T) {
 		java, own string
 	}{
 		{[]string{plain}, connect.String("é😀"), `"é\uD83D\uDE00"`, `"é😀"`},
-		{[]string{plain}, fromEnvelope(t, nulls), `{"a":"d","b":null}`, `{"a":null,"b":null}`},
-		{[]string{plain, "replace.null.with.default=false"}, fromEnvelope(t, nulls), `{"a":null,"b":null}`, `{"a":null,"b":null}`},
+		{[]string{plain}, fromEnvelope(t, nulls), `{"a":null,"b":null}`, `{"a":null,"b":null}`},
+		{[]string{plain, "replace.null.with.default=true"}, fromEnvelope(t, nulls), `{"a":"d","b":null}`, `{"a":"d","b":null}`},
 		{[]string{plain}, connect.Data{Schema: text}, "null", ""},
 		{nil, connect.Data{}, "", ""},
 		{nil, connect.Data{Value: true}, `{"schema":null,"payload":true}`, "true"},
@@ -56,10 +56,10 @@ func (r registry) testJavaDefaults(t *testing.T) {
 		settings []string
 		want     string
 	}{
-		{"Avro", []string{url}, `{"a":"d","b":null}`},
-		{"Avro", []string{url, "ignore.default.for.nullables=true"}, `{"a":null,"b":null}`},
-		{"JsonSchema", []string{url}, `{"a":"d","b":null}`},
-		{"Protobuf", []string{url}, `{"a":"d","b":0}`},
+		{"Avro", []string{url}, `{"a":null,"b":null}`},
+		{"Avro", []string{url, "ignore.default.for.nullables=false"}, `{"a":"d","b":null}`},
+		{"JsonSchema", []string{url}, `{"a":null,"b":null}`},
+		{"Protobuf", []string{url, "optional.for.nullables=false"}, `{"a":"","b":0}`},
 	} {
 		data := must(openJava(c.name, c.settings...).Encode(t.Context(), "java"+c.name, fromEnvelope(t, nulls)))
 		equal(t, readable(must(r.open(c.name).Decode(t.Context(), "java"+c.name, data, nil))), c.want)

@@ -2,6 +2,7 @@ package convert
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,7 @@ func jsonClass() *class {
 		decimalFormatSetting(), replaceNullSetting(),
 		{Name: "schemas.cache.size", IsIgnored: true}, {Name: unusedRegistryTLS, IsIgnored: true},
 	}}
-	SetJavaDefaults(c, map[string]string{"replace.null.with.default": "true"})
+	SetJavaDefaults(c, nil)
 	return c
 }
 
@@ -49,6 +50,12 @@ type jsonConverter struct {
 	readsText bool
 	// keepsHalfPairs is set if the sink decides on half of a surrogate pair.
 	keepsHalfPairs bool
+	// fillsAbsent gives a member that a payload omits its default, as Java does. fillsKey applies
+	// [FillKey].
+	fillsAbsent, fillsKey bool
+	losses                *connect.Losses
+	// found has the losses in the last payload that was read.
+	found recordLosses
 	// content is the schema of all payloads, or nil.
 	content *connect.Schema
 	// heads has the text of an envelope before its payload.
@@ -69,7 +76,8 @@ func newJSONConverter(use connect.Use) (connect.Converter, error) {
 	enable, b := use.Config.Text("schemas.enable"), behaviorOf(use.Config)
 	c := &jsonConverter{writer: jsonWriterOf(use.Config), isEnveloped: enable == "true", isPlain: enable == "false",
 		wrapsAll: enable == "true" || (b.wrapsSchemaless && !use.IsDefault), readsText: use.IsDefault && use.IsKey,
-		behavior: b, keepsHalfPairs: use.IsLossless && !use.IsKey}
+		behavior: b, keepsHalfPairs: use.IsLossless && !use.IsKey, losses: use.Losses,
+		fillsAbsent: LeavesNullOpen(use), fillsKey: use.IsKey && LeavesNullOpen(use)}
 	content := strings.TrimSpace(use.Config.Text("schema.content"))
 	if content == "" {
 		return c, nil
@@ -87,9 +95,15 @@ func newJSONConverter(use connect.Use) (connect.Converter, error) {
 	return c, nil
 }
 
-func (c *jsonConverter) Encode(_ context.Context, _ string, d connect.Data) ([]byte, error) {
+func (c *jsonConverter) Encode(_ context.Context, topic string, d connect.Data) (_ []byte, err error) {
 	if d.Value == nil && (!c.behavior.writesTypedNull || d.Schema == nil || !d.Schema.Optional) {
 		return nil, nil
+	}
+	if c.fillsKey {
+		d, err = FillKey(c.losses, topic, d, AllLevels)
+		if err != nil {
+			return nil, err
+		}
 	}
 	payload, err := c.writer.appendValue(c.buffer[:0], d.Schema, d.Value)
 	if err != nil {
@@ -150,8 +164,11 @@ func (c *jsonConverter) Decode(_ context.Context, topic string, data []byte, _ [
 	}
 	d, err := c.decode(topic, withoutMark(data))
 	switch {
+	case err == nil && c.fillsKey:
+		d, err = FillKey(c.losses, topic, d, AllLevels)
+		return d, cmp.Or(err, c.found.check(c.losses, topic))
 	case err == nil:
-		return d, nil
+		return d, c.found.check(c.losses, topic)
 	case len(data) >= 5 && data[0] == 0 && !c.readsText:
 		return connect.Data{}, errors.New("it is no JSON, and begins with the magic byte of a schema registry: " +
 			"name AvroConverter, ProtobufConverter or JsonSchemaConverter as its converter, with schema.registry.url")
@@ -199,11 +216,13 @@ func (c *jsonConverter) decode(topic string, data []byte) (connect.Data, error) 
 }
 
 func (c *jsonConverter) payload(data []byte, start int, s *connect.Schema) (connect.Data, error) {
-	value, err := readJSON(data, start, s, c.writer.prefersDefault)
+	r := jsonReader{prefersDefault: c.writer.prefersDefault, fillsAbsent: c.fillsAbsent}
+	value, err := r.read(data, start, s)
 	if err != nil && c.keepsHalfPairs {
-		r := jsonReader{scanner: scanner{keepsHalfPairs: true}, prefersDefault: c.writer.prefersDefault}
+		r = jsonReader{scanner: scanner{keepsHalfPairs: true}, prefersDefault: c.writer.prefersDefault}
 		value, err = r.read(data, start, s)
 	}
+	c.found = r.found
 	return connect.Data{Schema: s, Value: value}, err
 }
 
@@ -212,7 +231,7 @@ func (c *jsonConverter) schema(data []byte, start int) (s *connect.Schema, isSch
 	if known, ok := c.schemas.entries[string(data[start:])]; ok {
 		return known, true, nil
 	}
-	parsed, err := readJSON(data, start, nil, false)
+	parsed, err := readJSON(data, start, nil)
 	if err != nil || parsed == nil {
 		return nil, true, err
 	}

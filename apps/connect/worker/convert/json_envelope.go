@@ -160,7 +160,7 @@ func valueBy(s *connect.Schema, parsed any) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return readJSON(written, 0, s, false)
+	return readJSON(written, 0, s)
 }
 
 func parseEnvelopeFields(list []any) (fields []connect.Field, err error) {

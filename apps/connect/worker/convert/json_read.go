@@ -15,14 +15,14 @@ import (
 // connect.Number, []any or connect.Map. Of two members with one name the last counts. A byte order
 // mark is skipped. An error is a *[JSONError]. The value keeps no reference to data.
 func ParseJSON(data []byte) (any, error) {
-	return readJSON(withoutMark(data), 0, nil, false)
+	return readJSON(withoutMark(data), 0, nil)
 }
 
 func withoutMark(data []byte) []byte { return bytes.TrimPrefix(data, []byte("\uFEFF")) }
 
 // readJSON reads the value that fills data[start:]. The schema can be nil.
-func readJSON(data []byte, start int, s *connect.Schema, prefersDefault bool) (any, error) {
-	return (&jsonReader{prefersDefault: prefersDefault}).read(data, start, s)
+func readJSON(data []byte, start int, s *connect.Schema) (any, error) {
+	return new(jsonReader).read(data, start, s)
 }
 
 func (r *jsonReader) read(data []byte, start int, s *connect.Schema) (any, error) {
@@ -40,9 +40,15 @@ type jsonReader struct {
 	scanner
 	allowance
 	prefersDefault bool
-	// skipped is the name of a member with a value that the schema lacks.
-	skipped string
+	// fillsAbsent gives the fields that an object omits their defaults.
+	fillsAbsent bool
+	// field is the name of the member that is being read.
+	field string
+	found recordLosses
 }
+
+// writtenNull distinguishes a member that is null from an absent one, until its object has been read.
+type writtenNull struct{}
 
 func (r *jsonReader) value(s *connect.Schema) (any, error) {
 	if r.peek() == 'n' && r.accept("null") {
@@ -135,13 +141,16 @@ func (r *jsonReader) float(bits int) (float64, error) {
 	case r.accept(`"-Infinity"`):
 		return math.Inf(-1), nil
 	}
-	number, _, err := r.number("a number")
+	number, isWhole, err := r.number("a number")
 	if err != nil {
 		return 0, err
 	}
 	f, err := strconv.ParseFloat(number, bits)
 	if err != nil {
 		return 0, r.fault("%s is no float%d", text.Clip(number, 40), bits)
+	}
+	if mayBeRounded(number, isWhole, bits) && isRounded(number, f, bits) {
+		r.found.add(r.field, roundedFloat)
 	}
 	return f, nil
 }
@@ -245,7 +254,7 @@ func (r *jsonReader) pair(entry *connect.Schema) (pair []any, err error) {
 	return pair, err
 }
 
-// fields reads a struct. Members that the schema lacks are skipped, as in Java.
+// fields reads a struct. A member that the schema lacks is a loss, unless it is null.
 func (r *jsonReader) fields(s *connect.Schema) (*connect.Struct, error) {
 	if err := r.spend(len(s.Fields)); err != nil {
 		return nil, err
@@ -263,20 +272,27 @@ func (r *jsonReader) fields(s *connect.Schema) (*connect.Struct, error) {
 		if i < 0 {
 			value, err := r.value(nil)
 			if value != nil {
-				r.skipped = name
+				r.found.add(name, skippedField)
 			}
 			return err
 		}
 		next = i + 1
+		r.field = name
 		values[i], err = r.value(s.Fields[i].Schema)
 		if err != nil {
 			return inField(name, err)
 		}
+		if values[i] == nil {
+			values[i] = writtenNull{}
+		}
 		return nil
 	})
 	for i := 0; i < len(values) && err == nil; i++ {
-		if values[i] == nil {
-			values[i], err = checked(s.Fields[i].Schema, nil, r.prefersDefault)
+		switch values[i].(type) {
+		case writtenNull:
+			values[i] = nil
+		case nil:
+			values[i], err = checked(s.Fields[i].Schema, nil, r.prefersDefault || r.fillsAbsent)
 		}
 		if err != nil {
 			return nil, inField(s.Fields[i].Name, err)

@@ -56,7 +56,7 @@ func TestJSONForms(t *testing.T) {
 	const optional = `{"type":"struct","fields":[{"type":"int8","optional":true,"default":7,"field":"a"}]}`
 	for _, c := range []struct{ setting, text, want, fault string }{
 		{"", "\uFEFF" + `{"b":1.50,"a":[1e400,-0,9223372036854775808],"b":2}` + "\r\n", `{"b":2,"a":[1e400,-0,9223372036854775808]}`, ""},
-		{"", `{ "payload" : {"a":1.0,"other":[]}, "schema" : ` + optional + ` }`, `{"a":1}`, ""},
+		{"", `{ "payload" : {"a":1.0,"other":null}, "schema" : ` + optional + ` }`, `{"a":1}`, ""},
 		{"", `{"schema":null,"payload":[1]}`, `[1]`, ""},
 		{"", `{"schema":"v1","payload":1}`, `{"schema":"v1","payload":1}`, ""},
 		{"", `{"schema":` + optional + `,"payload":{"a":null}}`, `{"a":null}`, ""},

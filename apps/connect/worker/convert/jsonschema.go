@@ -103,34 +103,23 @@ func compileJSONSchema(use connect.Use, s format.Schema, message format.Message)
 		}
 		return out, err
 	}
+	found := new(recordLosses)
 	decode := func(payload []byte) (any, error) {
 		if validates {
 			if err := message.Validate(payload); err != nil {
 				return nil, err
 			}
 		}
-		if use.IsLossless {
-			return readAllProperties(payload, schema)
+		var r jsonReader
+		value, err := r.read(payload, 0, schema)
+		if err == nil && len(r.found) > 0 && use.IsLossless && !hasEncodedValues(schema) {
+			value, err = ParseJSON(payload) // plain JSON keeps all properties and digits
+			return withoutSchema{value}, err
 		}
-		return readJSON(payload, 0, schema, false)
+		*found = r.found
+		return value, err
 	}
-	return &codec{schema, encode, decode, compiler.nodes}, nil
-}
-
-// readAllProperties reads a value as plain JSON if it has properties that its schema lacks.
-func readAllProperties(payload []byte, s *connect.Schema) (any, error) {
-	r := jsonReader{scanner: scanner{text: string(payload)}, allowance: allowanceFor(payload)}
-	value, err := r.value(s)
-	switch {
-	case err != nil:
-		return nil, err
-	case r.skipped == "":
-		return value, r.end()
-	case hasEncodedValues(s):
-		return nil, inField(r.skipped, errors.New("the schema lacks this property, so it would be lost: add it there"))
-	}
-	value, err = ParseJSON(payload)
-	return withoutSchema{value}, err
+	return &codec{schema, encode, decode, compiler.nodes, found}, nil
 }
 
 // hasEncodedValues reports whether JSON means something else without its schema, as a decimal does.

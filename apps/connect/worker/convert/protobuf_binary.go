@@ -36,6 +36,9 @@ func (m *protoMessage) appendValue(dst []byte, value any) ([]byte, error) {
 	for i, f := range m.fields {
 		switch v := fields[i].(type) {
 		case nil:
+			if f.zeroed != nil {
+				f.zeroed.add(f.Name, zeroedNull)
+			}
 		case []any:
 			dst, err = f.appendItems(dst, v)
 		case connect.Map:

@@ -40,16 +40,21 @@ type protoField struct {
 	isNulls bool
 	// slot is its position in the struct. branch is that within the struct of a oneof, or -1.
 	slot, branch int
+	// zeroed is nil unless the field writes a column's null as zero or empty.
+	zeroed *recordLosses
 }
 
 func compileProtobuf(use connect.Use, _ format.Schema, message format.Message) (*codec, error) {
 	t, compiler := protobuf.TypeOf(message), protobufCompiler{config: use.Config, isLossless: use.IsLossless}
-	root, err := compiler.message(t, t.Params(), true)
+	root, err := compiler.message(t, "", t.Params())
 	if err == nil {
 		err = applyParams(root.schema, t.Params(), itemPrefix)
 	}
 	if err != nil {
 		return nil, err
+	}
+	if !use.Config.Has("optional.for.nullables") {
+		root.watchNulls(&compiler.found)
 	}
 	encode := func(dst []byte, d connect.Data) ([]byte, error) {
 		value, err := checked(root.schema, d.Value, false)
@@ -59,27 +64,38 @@ func compileProtobuf(use connect.Use, _ format.Schema, message format.Message) (
 		return root.appendValue(dst, value)
 	}
 	decode := func(payload []byte) (any, error) {
-		r := protoReader{allowanceFor(payload)}
-		compiler.cutTimes = 0
-		value, err := r.message(root, payload)
-		if compiler.cutTimes > 0 {
-			value = withCutTimes{value, compiler.cutTimes}
-		}
-		return value, err
+		r := protoReader{allowanceFor(payload), &compiler.found}
+		return r.message(root, payload)
 	}
-	return &codec{root.schema, encode, decode, compiler.nodes}, nil
+	return &codec{root.schema, encode, decode, compiler.nodes, &compiler.found}, nil
+}
+
+// watchNulls marks the optional fields that cannot hold null. It leaves out the parts of a change
+// event in which null means unknown: the source and the old row.
+func (m *protoMessage) watchNulls(found *recordLosses) {
+	if IsConnectorMetadata(m.schema) {
+		return
+	}
+	for _, f := range m.fields {
+		if f.schema.Optional && !f.HasPresence && f.nulls == 0 {
+			f.zeroed = found
+		}
+		if f.message != nil && (f.Name != "before" || !strings.HasSuffix(m.schema.Name, ".Envelope")) {
+			f.message.watchNulls(found)
+		}
+	}
 }
 
 type protobufCompiler struct {
 	budget
 	config     connect.Config
 	isLossless bool
-	// cutTimes counts the times that have lost digits in the payload that is being decoded.
-	cutTimes int64
+	// found has the losses in the payload that is being read or written.
+	found recordLosses
 }
 
-// message compiles a type. params are those of the field that has it.
-func (c *protobufCompiler) message(t protobuf.Type, params map[string]string, isRoot bool) (*protoMessage, error) {
+// message compiles the type of a field, which has the params. The root has no field's name.
+func (c *protobufCompiler) message(t protobuf.Type, field string, params map[string]string) (*protoMessage, error) {
 	m := &protoMessage{byNumber: map[protowire.Number]int{}}
 	for i, described := range t.Fields() {
 		f, err := c.field(described)
@@ -96,7 +112,7 @@ func (c *protobufCompiler) message(t protobuf.Type, params map[string]string, is
 			}
 		}
 	}
-	if !m.asWellKnown(t.Name(), params, isRoot || c.config.Bool("wrapper.for.nullables")) {
+	if !m.asWellKnown(t.Name(), params, field == "" || c.config.Bool("wrapper.for.nullables")) {
 		c.asStruct(m, t.Name())
 		return m, nil
 	}
@@ -106,7 +122,7 @@ func (c *protobufCompiler) message(t protobuf.Type, params map[string]string, is
 		unit = time.Microsecond
 	}
 	if t.Name() == timeMessage || t.Name() == timestampMessage {
-		m.countCuts(unit, &c.cutTimes)
+		m.watchCuts(unit, field, &c.found)
 	}
 	return m, nil
 }
@@ -157,7 +173,7 @@ func (c *protobufCompiler) field(described protobuf.TypeField) (f *protoField, e
 	f = &protoField{TypeField: described}
 	c.nodes += len(fmt.Sprint(f.Params, f.Symbols, f.Default)) / attributeBytes
 	if f.Kind == protoreflect.MessageKind || f.Kind == protoreflect.GroupKind {
-		f.message, err = c.message(f.Message, f.Params, false)
+		f.message, err = c.message(f.Message, f.Name, f.Params)
 		if err != nil {
 			return nil, err
 		}
@@ -202,7 +218,7 @@ func (f *protoField) setAbsent() {
 		f.item.Default = []byte(f.Default)
 		f.absent = f.item.Default
 	default:
-		if value, err := readJSON([]byte(f.Default), 0, f.item, false); err == nil {
+		if value, err := readJSON([]byte(f.Default), 0, f.item); err == nil {
 			f.item.Default = value
 			f.absent = value
 		}
@@ -249,7 +265,7 @@ func applyParams(s *connect.Schema, params map[string]string, prefix string) err
 		}
 	}
 	if given := params[prefix+"default"]; given != "" {
-		if value, err := readJSON([]byte(given), 0, s, false); err == nil {
+		if value, err := readJSON([]byte(given), 0, s); err == nil {
 			s.Default = value
 		}
 	}

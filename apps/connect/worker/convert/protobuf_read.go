@@ -2,6 +2,7 @@ package convert
 
 import (
 	"slices"
+	"strconv"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -9,9 +10,12 @@ import (
 )
 
 // protoReader reads one payload. Its schema is not recursive, which bounds the depth.
-type protoReader struct{ allowance }
+type protoReader struct {
+	allowance
+	found *recordLosses
+}
 
-// message skips the fields that the schema lacks.
+// message notes the fields that the schema lacks as losses, by their numbers.
 func (r *protoReader) message(m *protoMessage, data []byte) (any, error) {
 	if err := r.spend(1 + len(m.fields)); err != nil {
 		return nil, err
@@ -27,6 +31,8 @@ func (r *protoReader) message(m *protoMessage, data []byte) (any, error) {
 			if err := r.field(m, i, fields, typ, data[tagSize:size]); err != nil {
 				return nil, inField(m.fields[i].Name, err)
 			}
+		} else {
+			r.found.add(strconv.Itoa(int(number)), skippedField)
 		}
 		data = data[size:]
 	}

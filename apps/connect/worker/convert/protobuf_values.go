@@ -147,12 +147,12 @@ func (m *protoMessage) keepMicros(name string) {
 	}
 }
 
-// countCuts counts each well-known time that is finer than a unit. Its last field has nanoseconds.
-func (m *protoMessage) countCuts(unit time.Duration, count *int64) {
+// watchCuts notes each well-known time that is finer than a unit. Its last field has nanoseconds.
+func (m *protoMessage) watchCuts(unit time.Duration, field string, found *recordLosses) {
 	pack := m.pack
 	m.pack = func(fields []any) (any, error) {
 		if nanos, _ := Int64(fields[len(fields)-1]); nanos%int64(unit) != 0 {
-			*count++
+			found.add(field, cutTime)
 		}
 		return pack(fields)
 	}

@@ -31,16 +31,12 @@ type codec struct {
 	decode func(payload []byte) (any, error)
 	// nodes is the number of types in it.
 	nodes int
+	// found collects the losses of encode and decode. The caller empties it first.
+	found *recordLosses
 }
 
 // withoutSchema is a decoded value that has more than its codec's schema describes.
 type withoutSchema struct{ value any }
-
-// withCutTimes is a decoded value in which some times have lost digits.
-type withCutTimes struct {
-	value any
-	count int64
-}
 
 // nodeBytes estimates the memory of a type in a codec.
 const nodeBytes = 300
@@ -52,7 +48,7 @@ func registryClass(name string, l language, settings ...connect.Setting) *class 
 			return nil, err
 		}
 		c := &registryConverter{language: l, client: client, config: use.Config, part: "value",
-			isLossless:     use.IsLossless,
+			isLossless: use.IsLossless, losses: use.Losses, fillsKey: use.IsKey && LeavesNullOpen(use),
 			prefersDefault: use.Config.Bool("replace.null.with.default")}
 		c.writesDefault = c.prefersDefault || !use.Config.Has("replace.null.with.default") && !use.Config.Bool("ignore.default.for.nullables")
 		if use.IsKey {
@@ -61,7 +57,7 @@ func registryClass(name string, l language, settings ...connect.Setting) *class 
 		c.strategy = use.Config.Text(c.part + ".subject.name.strategy")
 		return c, nil
 	}}
-	SetJavaDefaults(made, map[string]string{"ignore.default.for.nullables": "false", "optional.for.nullables": "false"})
+	SetJavaDefaults(made, map[string]string{"optional.for.nullables": "false"})
 	return made
 }
 
@@ -76,21 +72,15 @@ type registryConverter struct {
 	isLossless     bool
 	// writesDefault replaces null only in writing, and prefersDefault also in reading.
 	writesDefault bool
-	writers       cache[writerKey, *writer]
+	// fillsKey applies [FillKey] in writing.
+	fillsKey bool
+	losses   *connect.Losses
+	writers  cache[writerKey, *writer]
 	// targets spares requests for equal schemas at other addresses.
-	targets  cache[targetKey, *target]
-	readers  cache[readerKey, *codec]
-	buffer   []byte
-	cutTimes int64
+	targets cache[targetKey, *target]
+	readers cache[readerKey, *codec]
+	buffer  []byte
 }
-
-// TimeCutter is a converter whose format has finer times than Connect.
-type TimeCutter interface{ CutTimes() int64 }
-
-var _ TimeCutter = (*registryConverter)(nil)
-
-// CutTimes returns the number of decoded times that have lost digits of their seconds.
-func (c *registryConverter) CutTimes() int64 { return c.cutTimes }
 
 type readerKey struct {
 	schema  *rest.Schema
@@ -132,7 +122,7 @@ func (c *registryConverter) Decode(ctx context.Context, topic string, data []byt
 	if err != nil {
 		return connect.Data{}, readError(ctx, err)
 	}
-	d, err := c.read(ctx, p, part.Subject)
+	d, err := c.read(ctx, p, topic, part.Subject)
 	if err != nil {
 		return connect.Data{}, fmt.Errorf("schema %s: %w", rest.Name(p.ID), err)
 	}
@@ -151,7 +141,9 @@ func readError(ctx context.Context, err error) error {
 	return err
 }
 
-func (c *registryConverter) read(ctx context.Context, p rest.Payload, subject string) (d connect.Data, err error) {
+func (c *registryConverter) read(ctx context.Context, p rest.Payload, topic, subject string) (
+	d connect.Data, err error,
+) {
 	key := readerKey{schema: p.Schema, indexes: string(wire.AppendIndexes(nil, p.Indexes))}
 	if behaviorOf(c.config).readsSubjectVersion {
 		key.subject = subject
@@ -161,7 +153,7 @@ func (c *registryConverter) read(ctx context.Context, p rest.Payload, subject st
 		reader, _, err = c.codec(p.Schema.Schema, p.Indexes)
 		if err != nil { // it is kept, so that a flood of records does not repeat the work
 			cause := err
-			reader = &codec{decode: func([]byte) (any, error) { return nil, cause }}
+			reader = &codec{decode: func([]byte) (any, error) { return nil, cause }, found: new(recordLosses)}
 		}
 		if err := c.setVersion(ctx, reader.schema, key); err != nil {
 			return d, err
@@ -169,16 +161,16 @@ func (c *registryConverter) read(ctx context.Context, p rest.Payload, subject st
 		c.readers.put(key, reader, p.Schema.Size()+reader.nodes*nodeBytes)
 	}
 	d.Schema = reader.schema
+	*reader.found = nil
 	d.Value, err = reader.decode(p.Data)
-	if cut, isCut := d.Value.(withCutTimes); isCut {
-		d.Value = cut.value
-		c.cutTimes += cut.count
-	}
 	if plain, isPlain := d.Value.(withoutSchema); isPlain {
 		d = connect.Data{Value: plain.value}
 	}
 	if err == nil && c.prefersDefault && d.Schema != nil {
-		d.Value, err = conform(d.Schema, d, true)
+		d.Value, err = conformer{prefersDefault: true, found: reader.found}.value(d.Schema, d)
+	}
+	if err == nil {
+		err = reader.found.check(c.losses, topic)
 	}
 	return d, err
 }

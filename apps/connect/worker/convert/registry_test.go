@@ -52,6 +52,7 @@ func TestRegistry(t *testing.T) {
 	t.Run("latest", r.testLatest)
 	t.Run("reading", r.testReadingSettings)
 	t.Run("java", r.testJavaDefaults)
+	t.Run("losses", r.testLosses)
 	t.Run("faults", r.testFaults)
 	t.Run("access", r.testAccess)
 }

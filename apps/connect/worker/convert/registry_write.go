@@ -46,6 +46,12 @@ func (c *registryConverter) Encode(ctx context.Context, topic string, d connect.
 	if d.Value == nil {
 		return nil, nil
 	}
+	if c.fillsKey {
+		d, err = FillKey(c.losses, topic, d, AllLevels)
+		if err != nil {
+			return nil, err
+		}
+	}
 	key := writerKey{topic, cmp.Or(d.Schema, scalarSchemas()[typeOf(d.Value)])}
 	w := c.writers.entries[key]
 	if w == nil || w.isExpired() {
@@ -59,13 +65,17 @@ func (c *registryConverter) Encode(ctx context.Context, topic string, d connect.
 	if c.writesDefault {
 		d = WithDefaults(d, AllLevels)
 	}
+	*w.found = nil
 	if !w.fits {
-		d.Value, err = conform(w.schema, d, c.prefersDefault)
+		d.Value, err = conformer{prefersDefault: c.prefersDefault, found: w.found}.value(w.schema, d)
 		if err != nil {
 			return nil, fmt.Errorf("it does not fit the schema in the registry: %w", err)
 		}
 	}
 	encoded, err := w.encode(append(c.buffer[:0], w.prefix...), d)
+	if err == nil {
+		err = w.found.check(c.losses, topic)
+	}
 	if err != nil {
 		return nil, err
 	}

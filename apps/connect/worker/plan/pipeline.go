@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,7 +13,6 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/tables/tablesync"
-	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -36,6 +36,19 @@ func (f *Failure) Error() string {
 	return fmt.Sprintf("%s (%s): %v", shortName(f.Class), f.Stage, f.Err)
 }
 func (f *Failure) Unwrap() error { return f.Err }
+
+// IsLoss reports whether the record is intact, and only lacks the user's consent to a loss.
+func (f *Failure) IsLoss() bool {
+	_, is := errors.AsType[*connect.LossError](f.Err)
+	return is
+}
+
+// StopsTask reports whether the record may not be left out, whatever errors.tolerance allows. That
+// holds for an outage, and for a loss in the pipeline, since a skipped record would be a greater
+// one. A connector that rejects a record has chosen to do without it.
+func (f *Failure) StopsTask() bool {
+	return connect.IsUnavailable(f.Err) || (f.IsLoss() && f.Stage != StagePut && f.Stage != StagePoll)
+}
 
 // Pipeline is the way of records between a connector and the bytes in topics.
 type Pipeline struct {
@@ -92,9 +105,11 @@ func (p *Pipeline) Encode(ctx context.Context, r *connect.Record, out *kgo.Recor
 	return true, nil
 }
 
-// Decode converts and transforms a record for a sink. keep is false if a transform drops it.
+// Decode converts and transforms a record for a sink. keep is false if a transform drops it. Of
+// the fields of r, only ReplacesDelete is kept.
 func (p *Pipeline) Decode(ctx context.Context, in *kgo.Record, r *connect.Record) (keep bool, failure *Failure) {
-	*r = connect.Record{Topic: in.Topic, Time: in.Timestamp, From: connect.Partition{Topic: in.Topic, Number: in.Partition}, Offset: in.Offset}
+	*r = connect.Record{Topic: in.Topic, Time: in.Timestamp, Offset: in.Offset, ReplacesDelete: r.ReplacesDelete,
+		From: connect.Partition{Topic: in.Topic, Number: in.Partition}}
 	if len(in.Headers) > 0 {
 		r.Headers = make([]connect.Header, len(in.Headers))
 		for i, h := range in.Headers {
@@ -119,16 +134,6 @@ func (p *Pipeline) Decode(ctx context.Context, in *kgo.Record, r *connect.Record
 	}
 	cdc.FollowScrubbed(r)
 	return p.transform(r)
-}
-
-// CutTimes returns the number of times that have lost digits in the converters.
-func (p *Pipeline) CutTimes() (count int64) {
-	for _, c := range []converter{p.key, p.value} {
-		if counter, counts := c.Converter.(convert.TimeCutter); counts {
-			count += counter.CutTimes()
-		}
-	}
-	return count
 }
 
 // MayHideKey reports whether a transform that did not run to its end may have masked the key.
@@ -235,7 +240,7 @@ func (b builder) named(list string) map[string]map[string]string {
 	for setting, value := range b.config.Below(list + ".") {
 		i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(setting, name+".") })
 		if i < 0 {
-			b.unlisted().add("", connect.Invalid(list+"."+setting, "it has no effect until its name is added to %s", list))
+			b.unlisted(setting, value).add("", connect.Invalid(list+"."+setting, "it has no effect until its name is added to %s", list))
 			continue
 		}
 		all[names[i]][setting[len(names[i])+1:]] = value
@@ -243,10 +248,15 @@ func (b builder) named(list string) map[string]map[string]string {
 	return all
 }
 
-// unlisted returns where a transform is reported that is configured but not listed. Java ignores
-// one, and people switch transforms off that way.
-func (b builder) unlisted() *Problems {
-	if behaviorOf(b.config).ignoresUnlisted {
+// unlisted returns where the setting of a transform is reported that is not listed. Java ignores
+// one, and people switch transforms off that way. One that hides data is refused all the same.
+func (b builder) unlisted(setting, value string) *Problems {
+	name, isType := strings.CutSuffix(setting, ".type")
+	class, prefix := strings.ToLower(shortName(value)), "transforms."+name+"."
+	removesFields := strings.HasPrefix(strings.TrimSpace(class), "replacefield") &&
+		b.config.Text(prefix+"exclude")+b.config.Text(prefix+"blacklist") != ""
+	hides := isType && (removesFields || Matches(class, "*mask* *redact* *encrypt*"))
+	if behaviorOf(b.config).ignoresUnlisted && !hides {
 		return &b.warnings
 	}
 	return &b.problems

@@ -1,7 +1,7 @@
 package task
 
 import (
-	"slices"
+	"fmt"
 
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/worker/state"
@@ -12,7 +12,7 @@ import (
 // capture do not: an update without its unchanged long values, and a tombstone that is left out.
 
 func (at *place) hasCompactionGap() bool {
-	return slices.Contains([]string{causeCompacted, causeNoDelete, causeNoValues}, at.progress.Gap.Cause)
+	return at.progress.Gap.Cause == causeCompacted || at.progress.Gap.Cause == causeNoValues
 }
 
 // skipTo notes the offsets between the place and the next record.
@@ -41,10 +41,22 @@ func (s *sinkRun) checkValues(r *connect.Record, at *place) error {
 	return err
 }
 
-// missDelete is the function MissDelete of the sink's task.
+// checkLoneTombstone decides whether a tombstone may be left out whose delete event is gone.
+func (s *sinkRun) checkLoneTombstone(r *connect.Record) error {
+	err := s.plan.Losses.Check(connect.Loss{Table: r.From.Topic,
+		Cause: "compaction has removed a delete event, and the sink leaves out its tombstone", Remedy: "let the sink apply tombstones"})
+	if err != nil {
+		return fmt.Errorf("offset %d of %s: %w", r.Offset, r.From, err)
+	}
+	return nil
+}
+
+// missDelete is the function MissDelete of the sink's task. The sink goes on with its batch, so the
+// run commits nothing more, and the next run ends before the tombstone.
 func (s *sinkRun) missDelete(r *connect.Record) {
-	if !s.places[r.From].hasCompactionGap() {
-		s.noteGap(r.From, state.Gap{Cause: causeNoDelete, From: r.Offset - 1})
+	if err := s.checkLoneTombstone(r); err != nil && s.missedDelete == nil {
+		s.missedDelete = err
+		s.rejected = rejection{r.From, r.Offset, err}
 	}
 }
 

@@ -82,12 +82,12 @@ func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, er
 	for i := range batch.Records {
 		r, out := &batch.Records[i], &b.records[:len(b.records)+1][len(b.records)]
 		keep, failure, err := e.encodeRecord(ctx, r, out)
-		if failure != nil && batch.Refuse != nil && ctx.Err() == nil && !connect.IsUnavailable(failure) {
+		if failure != nil && batch.Refuse != nil && ctx.Err() == nil && !failure.StopsTask() {
 			batch.Refuse(errors.New(e.plan.Redact(failure.Error())))
 			tracing.End(failure, b.spans...)
 			return &encoded{}, nil
 		}
-		if failure != nil && ctx.Err() == nil && e.omits(b.omit, r, failure.Err) {
+		if failure != nil && ctx.Err() == nil && !failure.StopsTask() && e.omits(b.omit, r, failure.Err) {
 			continue
 		}
 		if failure != nil && ctx.Err() == nil {
@@ -130,9 +130,6 @@ func (e *encoder) encode(ctx context.Context, batch connect.Batch) (*encoded, er
 // encodeRecord returns a failure for a bad record, and an error if the brokers do not answer.
 func (e *encoder) encodeRecord(ctx context.Context, r *connect.Record, out *kgo.Record) (keep bool, failure *plan.Failure, err error) {
 	keep, failure = e.plan.Encode(ctx, r, out)
-	if !keep && failure == nil {
-		e.noteDropped(r)
-	}
 	if !keep {
 		return false, failure, nil
 	}

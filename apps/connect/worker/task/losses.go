@@ -28,7 +28,6 @@ const (
 	causeAhead     = causeReplaced + " from there on"
 	causeUnproven  = "compaction has removed the record that would show whether the brokers were restored"
 	causeCompacted = "compaction may have removed tombstones while the sink was behind, so raise delete.retention.ms"
-	causeNoDelete  = "compaction has removed a delete event, and the sink leaves out its tombstone, so raise min.compaction.lag.ms"
 	causeNoValues  = "compaction may have removed the long values that an update lacks, so set REPLICA IDENTITY FULL"
 )
 

@@ -118,7 +118,7 @@ type omitter func(r *connect.Record, reason error) bool
 // omits reports whether a source does without a bad record. omit can be nil. The reason has no
 // remedy, since only the source knows which settings its user can change.
 func (u *run) omits(omit omitter, r *connect.Record, reason error) bool {
-	if omit == nil || connect.IsUnavailable(reason) {
+	if omit == nil {
 		return false
 	}
 	if size, isSize := errors.AsType[sizeError](reason); isSize {

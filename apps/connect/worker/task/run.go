@@ -8,15 +8,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
-	"github.com/troupe-broker/troupe/apps/connect/tables/tablestatus"
 	"github.com/troupe-broker/troupe/apps/connect/worker/plan"
 	"github.com/troupe-broker/troupe/apps/connect/worker/state"
 	"github.com/troupe-broker/troupe/internal/client/anynode"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/client/tracing"
-	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -201,7 +198,7 @@ func (u *run) skipsBad() bool { return u.plan.Config.Text("errors.tolerance") ==
 
 // tolerate returns nil if a bad record may be skipped, and logs that. place names the record.
 func (u *run) tolerate(place string, failure *plan.Failure) error {
-	if connect.IsUnavailable(failure) || u.work.Err() != nil {
+	if failure.StopsTask() || u.work.Err() != nil || (failure.IsLoss() && !u.skipsBad()) {
 		return fmt.Errorf("%s: %w", place, failure)
 	}
 	if !u.skipsBad() {
@@ -213,13 +210,4 @@ func (u *run) tolerate(place string, failure *plan.Failure) error {
 		u.log.Warn("a bad record is skipped", "err", message, "unlogged_before", unlogged)
 	}
 	return nil
-}
-
-// noteDropped reports a record that a transform has dropped, if copies then keep deleted rows.
-func (u *run) noteDropped(r *connect.Record) {
-	if c := cdc.Parse(r); c.IsEnvelope && c.Op == cdc.Truncate {
-		u.log.Warn("a transform has dropped a truncate, so copies keep their rows", "topic", r.Topic)
-		u.report.setDetail(tablestatus.DroppedTruncate,
-			u.plan.Redact("a transform has dropped one of "+text.Escape(r.Topic)+", so copies keep their rows"))
-	}
 }

@@ -244,7 +244,8 @@ func (s *sinkRun) put(reading context.Context, fetches kgo.Fetches) error {
 	}
 	s.unflushed += len(s.records)
 	defer s.watch.beginCall()()
-	return s.sink.Put(s.work, s.records)
+	err := s.sink.Put(s.work, s.records)
+	return cmp.Or(s.missedDelete, err)
 }
 
 // decode adds the records of a partition to those for the sink, or to their merge.
@@ -327,9 +328,9 @@ func (s *sinkRun) decodeRecord(in *kgo.Record, checksum uint32, at *place) error
 	}
 	s.records = append(s.records, connect.Record{})
 	r := &s.records[len(s.records)-1]
+	r.ReplacesDelete = in.Value == nil && in.Offset > at.read && cdc.IsCaptured(headersOf(in))
 	keep, failure := s.plan.Decode(s.work, in, r)
 	r.Checksum = checksum
-	r.ReplacesDelete = in.Value == nil && in.Offset > at.read && cdc.IsCaptured(r.Headers)
 	if keep {
 		s.checkPlacement(in, r, at)
 		err := s.checkValues(r, at)
@@ -340,14 +341,13 @@ func (s *sinkRun) decodeRecord(in *kgo.Record, checksum uint32, at *place) error
 	}
 	s.records = s.records[:len(s.records)-1]
 	if failure == nil {
-		s.noteDropped(r)
 		if r.ReplacesDelete {
-			s.missDelete(r)
+			return s.checkLoneTombstone(r)
 		}
 		return nil
 	}
 	hasLetter := in.Offset < at.progress.Read && s.plan.Config.Text("errors.tolerance") == "all"
-	if hasLetter && !connect.IsUnavailable(failure) && s.work.Err() == nil {
+	if hasLetter && !failure.StopsTask() && s.work.Err() == nil {
 		return nil
 	}
 	return s.skip(s.work, in, failure)
@@ -377,9 +377,6 @@ func (s *sinkRun) flush() error {
 		s.worked(s.earlier.isPassed(s.places, func(at *place) int64 { return at.progress.Next }))
 	}
 	s.notePassing()
-	if count := s.plan.CutTimes(); count > 0 {
-		s.report.setDetail("cut times", fmt.Sprint(count, ": the converter has dropped digits of their seconds"))
-	}
 	s.report.count(s.unflushed, 0)
 	s.report.setRead(s.checkpoints())
 	s.spans.endAll(nil)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
+	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -22,7 +23,14 @@ func replaceField() []*class {
 		keeps := func(name string) bool {
 			return !slices.Contains(exclude, name) && (include == nil || slices.Contains(include, name))
 		}
-		return selectFields(keeps, renames), err
+		apply, included := selectFields(keeps, renames), newMisplaced(include, keeps)
+		excluded := newMisplaced(exclude, func(name string) bool { return !keeps(name) })
+		return func(r *connect.Record, d connect.Data) (connect.Data, error) {
+			if err := cmp.Or(excluded.checkHidden(d), included.checkKept(u.Losses, r.Topic, d)); err != nil {
+				return d, err
+			}
+			return apply(r, d)
+		}, err
 	})
 }
 
@@ -96,7 +104,7 @@ func extractField() []*class {
 		{Name: "field", IsRequired: true, Doc: "The field that replaces the whole."},
 		{Name: "field.syntax.version", Default: "V1", Choices: []string{"V1", "V2"},
 			Doc: "With V2, dots lead into nested fields, and backticks enclose a name with dots."},
-		{Name: "missing.field", Default: "null", Choices: []string{"null", "fail"},
+		{Name: "missing.field", Default: "fail", Choices: []string{"null", "fail"},
 			Doc: "What a record without a schema gets if it lacks the field. A null value is a tombstone."},
 	}, func(u connect.Use) (_ edit, err error) {
 		needsField := u.Config.Text("missing.field") == "fail"
@@ -178,6 +186,7 @@ func valueToKey() *class {
 
 func newValueToKey(u connect.Use) (connect.Transform, error) {
 	names, prepare := u.Config.List("fields"), nullReplacer(u, 1)
+	fillsKey := convert.LeavesNullOpen(u)
 	schemas := newMemo(func(old *connect.Schema) (*connect.Schema, error) {
 		fields := make([]connect.Field, len(names))
 		for to, name := range names {
@@ -209,6 +218,9 @@ func newValueToKey(u connect.Use) (connect.Transform, error) {
 			return false, errors.New("a tombstone has no fields for a key: exclude it with the predicate RecordIsTombstone and negate=true")
 		}
 		key, err := keyOf(r, prepare(r.Value))
+		if err == nil && fillsKey {
+			key, err = convert.FillKey(u.Losses, r.Topic, key, 1)
+		}
 		if err == nil {
 			r.Key = key
 		}

@@ -42,6 +42,8 @@ func debeziumToRow() *class {
 			switch {
 			case c.Op == "":
 				return event, errors.New("the value is no change event: check the converter and earlier transforms")
+			case c.Op == cdc.Truncate:
+				return connect.Data{}, checkTruncate(u.Losses, r.Topic)
 			case !convert.IsObject(row) && event.Schema == nil:
 				return connect.Data{}, nil
 			case !convert.IsObject(row):
@@ -123,6 +125,8 @@ func dmsToRow() *class {
 			switch {
 			case event.Schema != nil || !convert.IsObject(event):
 				return event, errors.New("it needs a JSON object: use JsonConverter with schemas.enable=false")
+			case op == "truncate-table":
+				return connect.Data{}, checkTruncate(u.Losses, r.Topic)
 			case !convert.IsObject(row) || !convert.IsObject(metadata):
 				if dropped.add() {
 					u.Log.Info("DmsTransform has dropped a record without a row", "topic", r.Topic, "count", dropped)

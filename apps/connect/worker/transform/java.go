@@ -11,19 +11,11 @@ type behavior struct {
 	// limitsNullLevels replaces null only in the levels of structs that the transform reads.
 	limitsNullLevels bool
 
-	// keepsDeletes keeps drop.tombstones alone from selecting the older handling, which drops deletes.
-	// This field and the following ones are for ExtractNewRecordState.
-	keepsDeletes bool
 	// typesDeletes gives the null that replaces a delete the schema of its row, except with
-	// delete-to-tombstone.
+	// delete-to-tombstone. This field and the following ones are for ExtractNewRecordState.
 	typesDeletes bool
-	// dropsSinkTombstones drops the tombstone after such a null in a sink too, unless only
-	// drop.tombstones=false is set.
-	dropsSinkTombstones bool
 	// passesMessages leaves the event of a logical message as it is, instead of dropping it.
 	passesMessages bool
-	// needsEnvelopeSchema leaves an event as it is unless it has the schema of an envelope.
-	needsEnvelopeSchema bool
 	// keepsTopicOnBlank does not route a row whose route.by.field is null or blank.
 	keepsTopicOnBlank bool
 	// dropsAddedDefaults removes the defaults from the schemas of add.fields.
@@ -37,15 +29,12 @@ func behaviorOf(u connect.Use) behavior {
 		return behavior{}
 	}
 	return behavior{
-		limitsNullLevels:    true,
-		keepsDeletes:        true,
-		typesDeletes:        true,
-		dropsSinkTombstones: true,
-		passesMessages:      true,
-		needsEnvelopeSchema: true,
-		keepsTopicOnBlank:   true,
-		dropsAddedDefaults:  true,
-		fallsBackToEvent:    true,
+		limitsNullLevels:   true,
+		typesDeletes:       true,
+		passesMessages:     true,
+		keepsTopicOnBlank:  true,
+		dropsAddedDefaults: true,
+		fallsBackToEvent:   true,
 	}
 }
 

@@ -22,7 +22,11 @@ func maskField() []*class {
 			byName[field] = mask
 		}
 		apply := convertFields(byName)
+		masked := newMisplaced(u.Config.List("fields"), func(name string) bool { return byName[name].value != nil })
 		return func(r *connect.Record, d connect.Data) (connect.Data, error) {
+			if err := masked.checkHidden(d); err != nil {
+				return d, err
+			}
 			for name := range byName {
 				if _, has := d.Field(name); has && len(r.Headers) > 0 {
 					cdc.HideColumn(r, name)

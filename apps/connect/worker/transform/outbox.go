@@ -43,6 +43,7 @@ func eventRouter() *class {
 // outboxRouter turns each row that is inserted into an outbox table into the message that it holds.
 type outboxRouter struct {
 	log            *slog.Logger
+	losses         *connect.Losses
 	onUpdate       string
 	makesTombstone bool
 	// expander is nil if payloads stay strings.
@@ -58,8 +59,9 @@ func newOutboxRouter(u connect.Use) (connect.Transform, error) {
 	c := u.Config
 	topics, topicsErr := newRewriter(c, "route.topic.regex", "route.topic.replacement")
 	placements, placementsErr := parsePlacements(c.List(placementSetting))
-	o := &outboxRouter{log: u.Log, onUpdate: c.Text("table.op.invalid.behavior"), makesTombstone: c.Bool("route.tombstone.on.empty.payload"),
-		topics: topics.cached(), envelopes: newMemo(envelopeKey.schema),
+	o := &outboxRouter{log: u.Log, losses: u.Losses, onUpdate: c.Text("table.op.invalid.behavior"),
+		makesTombstone: c.Bool("route.tombstone.on.empty.payload"),
+		topics:         topics.cached(), envelopes: newMemo(envelopeKey.schema),
 		tables: newMemo(func(row *connect.Schema) (*outboxTable, error) { return newOutboxTable(c, placements, row) })}
 	if c.Bool("table.expand.json.payload") {
 		o.expander = newExpander(c)
@@ -79,7 +81,7 @@ func (o *outboxRouter) apply(r *connect.Record) (keep bool, err error) {
 	case c.Op == cdc.Update:
 		return false, o.skipUpdate(r)
 	}
-	row, isStruct := convert.WithDefaults(c.After, 1).Value.(*connect.Struct)
+	row, isStruct := c.After.Value.(*connect.Struct)
 	if !isStruct {
 		return false, errors.New("the change event has no row with a schema: run this transform in the source connector")
 	}
@@ -114,16 +116,29 @@ func (o *outboxRouter) route(r *connect.Record, row outboxRow) error {
 	partition, partitionErr := row.partitionNumber()
 	at, timeErr := eventTime(r, row.column(row.time))
 	value, valueErr := o.value(row, route)
-	if err := cmp.Or(headersErr, partitionErr, timeErr, valueErr); err != nil {
+	key, keyErr := o.key(r.Topic, row)
+	if err := cmp.Or(headersErr, partitionErr, timeErr, valueErr, keyErr); err != nil {
 		return err
 	}
 	r.Topic = topic
 	r.Partition = partition
-	r.Key = row.column(row.key)
+	r.Key = key
 	r.Value = value
 	r.Headers = headers
 	r.Time = at
 	return nil
+}
+
+// key returns the key of a message. Debezium's router reads a null there as the column's default,
+// and a key without it would change its partition.
+func (o *outboxRouter) key(topic string, row outboxRow) (connect.Data, error) {
+	key := row.column(row.key)
+	if key.Value != nil || key.Schema == nil || key.Schema.Default == nil {
+		return key, nil
+	}
+	key.Value = key.Schema.Default
+	return key, o.losses.Check(connect.Loss{Table: topic, Column: row.schema.Fields[row.key].Name,
+		Cause: "the key is null, and would become the column's default", Remedy: "drop that default"})
 }
 
 func (o *outboxRouter) value(row outboxRow, route string) (connect.Data, error) {

@@ -20,7 +20,6 @@ func Classes() []*class {
 		[]*class{dropHeaders(), filter(), insertHeader(), regexRouter(), timestampRouter(), valueToKey(), extractNewRecordState(), eventRouter()})
 	for _, c := range all {
 		c.IsComplete = true
-		convert.SetJavaDefaults(c, map[string]string{"replace.null.with.default": "true"})
 	}
 	return slices.Concat(all, icebergClasses(), confluentClasses())
 }
@@ -36,9 +35,16 @@ func keyAndValue(name string, settings []connect.Setting, newEdit func(connect.U
 			u.IsKey = suffix == "$Key"
 			apply, err := newEdit(u)
 			prepare := nullReplacer(u, javaLevels(name))
-			return func(r *connect.Record) (bool, error) {
+			fillsKey := u.IsKey && javaLevels(name) > 0 && convert.LeavesNullOpen(u)
+			return func(r *connect.Record) (_ bool, err error) {
 				d := part(r)
-				edited, err := apply(r, prepare(*d))
+				edited := prepare(*d)
+				if fillsKey {
+					edited, err = convert.FillKey(u.Losses, r.Topic, edited, javaLevels(name))
+				}
+				if err == nil {
+					edited, err = apply(r, edited)
+				}
 				if err == nil {
 					*d = edited
 				}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 
@@ -46,34 +45,35 @@ type deleteHandling struct {
 	keepsTombstones bool
 }
 
-// deleteHandlingOf reads the present setting and the two that Debezium 3.2 has removed. Under
-// Java's name delete.handling.mode still counts, because consumers depend on it, but
-// drop.tombstones alone no longer drops deletes.
+// deleteHandlingOf reads the present setting and the two that Debezium 3.2 has removed.
+// delete.handling.mode still counts, because consumers depend on it. A sink that gets deletes as
+// nulls also gets tombstones, since compaction may have left only the tombstone of a delete.
 func deleteHandlingOf(u connect.Use) deleteHandling {
 	c, b := u.Config, behaviorOf(u)
-	mode, hasMode := c.Text("delete.tombstone.handling.mode"), c.Has("delete.tombstone.handling.mode")
-	hasOlderMode := c.Has("delete.handling.mode") || (c.Has("drop.tombstones") && !b.keepsDeletes)
-	wantsTombstones := !hasMode && !c.Bool("drop.tombstones")
+	mode, olderMode := c.Text("delete.tombstone.handling.mode"), c.Text("delete.handling.mode")
 	switch {
-	case !hasMode && hasOlderMode:
-		return deleteHandling{deletes: c.Text("delete.handling.mode"), keepsSchema: b.typesDeletes,
-			keepsTombstones: wantsTombstones}
+	case !c.Has("delete.tombstone.handling.mode") && c.Has("delete.handling.mode"):
+		return deleteHandling{deletes: olderMode, keepsSchema: b.typesDeletes,
+			keepsTombstones: !c.Bool("drop.tombstones") || (u.IsSink && olderMode == "none")}
 	case mode == "drop" || mode == "rewrite":
 		return deleteHandling{deletes: mode}
 	case mode == "rewrite-with-tombstone":
 		return deleteHandling{deletes: "rewrite", keepsTombstones: true}
 	}
-	// Compaction may have left a sink only the tombstone of a delete.
-	return deleteHandling{deletes: "none", keepsSchema: b.typesDeletes && mode == "tombstone",
-		keepsTombstones: u.IsSink && (wantsTombstones || !b.dropsSinkTombstones)}
+	return deleteHandling{deletes: "none", keepsSchema: b.typesDeletes && mode == "tombstone", keepsTombstones: u.IsSink}
+}
+
+// checkTruncate decides whether a transform that makes rows of events may drop a truncate.
+func checkTruncate(losses *connect.Losses, topic string) error {
+	return losses.Check(connect.Loss{Table: topic, Cause: "a truncate has no row, so copies would keep their rows",
+		Remedy: "give the sink whole change events"})
 }
 
 // unwrapper replaces change events by their rows.
 type unwrapper struct {
 	deleteHandling
 	behavior   behavior
-	log        *slog.Logger
-	passed     occurrences
+	losses     *connect.Losses
 	fields     []eventField
 	headers    []eventField
 	routeField string
@@ -84,7 +84,7 @@ type unwrapper struct {
 
 func newUnwrapper(use connect.Use) (connect.Transform, error) {
 	c := use.Config
-	u := &unwrapper{deleteHandling: deleteHandlingOf(use), behavior: behaviorOf(use), log: use.Log,
+	u := &unwrapper{deleteHandling: deleteHandlingOf(use), behavior: behaviorOf(use), losses: use.Losses,
 		routeField: trimmed(c, "route.by.field")}
 	levels := 0
 	if u.deletes == "rewrite" { // Debezium replaces null only while it adds __deleted
@@ -103,6 +103,9 @@ func (u *unwrapper) apply(r *connect.Record) (keep bool, err error) {
 		if i := slices.IndexFunc(u.headers, func(f eventField) bool { return f.field == "op" }); i >= 0 {
 			r.Headers = append(slices.Clip(r.Headers), connect.Header{Key: u.headers[i].name, Value: []byte(cdc.Delete)})
 		}
+		if u.deletes == "drop" && !u.keepsTombstones { // its delete event would be dropped too
+			r.ReplacesDelete = false
+		}
 		return u.keepsTombstones, nil
 	}
 	c := cdc.Parse(r)
@@ -110,13 +113,10 @@ func (u *unwrapper) apply(r *connect.Record) (keep bool, err error) {
 	switch {
 	case !c.IsEnvelope, u.behavior.passesMessages && c.Op == cdc.Message: // such as a heartbeat
 		return true, nil
-	case u.behavior.needsEnvelopeSchema && (event.Schema == nil || !strings.HasSuffix(event.Schema.Name, ".Envelope")):
-		if u.passed.add() {
-			u.log.Warn("a change event without its schema is not unwrapped", "topic", r.Topic, "count", u.passed)
-		}
-		return true, nil
-	case c.Op == cdc.Truncate || c.Op == cdc.Message || isDelete && u.deletes == "drop":
+	case c.Op == cdc.Message, u.deletes == "drop" && (isDelete || c.Op == cdc.Truncate):
 		return false, nil
+	case c.Op == cdc.Truncate:
+		return false, checkTruncate(u.losses, r.Topic)
 	case isDelete:
 		row = c.Before
 	}

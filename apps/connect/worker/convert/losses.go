@@ -1,0 +1,119 @@
+package convert
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
+)
+
+// recordLosses collects the losses in one record, which lack their topic.
+type recordLosses []connect.Loss
+
+// add notes a loss in a field.
+func (all *recordLosses) add(field string, l connect.Loss) {
+	l.Column = field
+	if len(*all) == 0 || (*all)[len(*all)-1] != l {
+		*all = append(*all, l)
+	}
+}
+
+// check returns the error for the first loss that the user has not accepted.
+func (all recordLosses) check(losses *connect.Losses, topic string) error {
+	for _, l := range all {
+		l.Table = topic
+		if err := losses.Check(l); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// The losses of converters.
+var (
+	skippedField = connect.Loss{Cause: "the schema lacks this property, so it would be lost", Remedy: "add it there"}
+	roundedFloat = connect.Loss{Cause: "the schema's float cannot hold all digits of the number",
+		Remedy: "use a decimal there"}
+	cutTime    = connect.Loss{Cause: "the converter would drop digits of the time's seconds"}
+	zeroedNull = connect.Loss{Cause: "Protobuf would write null as zero or empty",
+		Remedy: "set the converter's optional.for.nullables=true"}
+	filledKey = connect.Loss{Cause: "the key has a null, for which Java's class writes the column's default",
+		Remedy: "set replace.null.with.default=false on that class, which can move such keys to other partitions"}
+)
+
+// isRounded reports whether the nearest float to a number has other digits than the number.
+func isRounded(number string, nearest float64, bits int) bool {
+	const digitsMax = 800 // no float has more
+	digits, size := significantDigits(number), math.Abs(nearest)
+	switch {
+	case digits == significantDigits(strconv.FormatFloat(size, 'e', -1, bits)):
+		return false
+	case len(digits) > digitsMax:
+		return true
+	}
+	return digits != significantDigits(strconv.FormatFloat(size, 'e', len(digits)-1, bits))
+}
+
+func significantDigits(number string) string {
+	if exponent := strings.IndexAny(number, "eE"); exponent >= 0 {
+		number = number[:exponent]
+	}
+	return strings.Trim(strings.Replace(number, ".", "", 1), "-0")
+}
+
+// mayBeRounded spares [isRounded] the numbers that are no longer than a float's own text.
+func mayBeRounded(number string, isWhole bool, bits int) bool {
+	alwaysExact, printed := 15, 17
+	if bits == 32 {
+		alwaysExact, printed = 6, 9
+	}
+	if isWhole {
+		return len(number) > alwaysExact
+	}
+	digits := 0
+	for i := 0; i < len(number) && number[i] != 'e' && number[i] != 'E'; i++ {
+		if c := number[i]; c > '0' || (c == '0' && digits > 0) {
+			digits++
+		}
+	}
+	return digits > printed
+}
+
+// IsConnectorMetadata reports whether a struct is one in which change capture describes its own
+// work, such as an event's source, and has no columns of a table.
+func IsConnectorMetadata(s *connect.Schema) bool {
+	return s != nil && strings.HasPrefix(s.Name, "io.debezium.connector.")
+}
+
+// LeavesNullOpen reports whether a Java class would replace null by a default, although the user has
+// not asked for that. Values then keep their nulls, and keys pass through [FillKey].
+func LeavesNullOpen(use connect.Use) bool {
+	decisive := []string{"replace.null.with.default", "ignore.default.for.nullables"}
+	return use.IsJava && !slices.ContainsFunc(decisive, use.Config.Has)
+}
+
+// FillKey is [WithDefaults] for a key whose form Java's class has fixed. The default can make two
+// keys equal, and a null would move the key, so the user must accept the default.
+func FillKey(losses *connect.Losses, topic string, key connect.Data, levels int) (connect.Data, error) {
+	filled, isChanged := withDefaults(key.Schema, key.Value, levels)
+	if !isChanged {
+		return key, nil
+	}
+	var found recordLosses
+	found.addFilled("", key, levels)
+	return connect.Data{Schema: key.Schema, Value: filled}, found.check(losses, topic)
+}
+
+// addFilled notes the optional fields that [withDefaults] changes.
+func (all *recordLosses) addFilled(name string, d connect.Data, levels int) {
+	if d.Value == nil && d.Schema != nil && d.Schema.Optional && d.Schema.Default != nil {
+		all.add(name, filledKey)
+	}
+	if s, isStruct := d.Value.(*connect.Struct); isStruct && levels > 0 && len(s.Values) == len(s.Schema.Fields) {
+		for name, field := range Fields(d) {
+			all.addFilled(name, field, levels-1)
+		}
+	}
+}
