@@ -40,11 +40,11 @@ func (d *database) setIdentities(ctx context.Context) error {
 	if d.identities == nil {
 		return nil
 	}
-	all, err := d.readTables(ctx, nil)
+	catalog, err := d.readCatalog(ctx, "")
 	if err != nil {
 		return err
 	}
-	for _, t := range d.choose(all) {
+	for _, t := range d.choose(d.listTables(catalog, d.version, nil)) {
 		if at := slices.IndexFunc(d.identities, func(r identityRule) bool {
 			return r.tables.Match(t.String())
 		}); at >= 0 {
@@ -60,7 +60,7 @@ func (d *database) setIdentity(ctx context.Context, t *listed, rule identityRule
 	var isSet bool
 	err := d.scan(ctx, `SELECT relreplident::text = $2 AND ($3 = '' OR EXISTS (SELECT FROM pg_index JOIN pg_class i ON i.oid = indexrelid
 		WHERE indrelid = $1 AND indisreplident AND i.relname::text = $3)) FROM pg_class WHERE oid = $1`,
-		[]any{t.oid, strings.ToLower(rule.kind[:1]), rule.index}, &isSet)
+		[]any{t.OID, strings.ToLower(rule.kind[:1]), rule.index}, &isSet)
 	if err != nil || isSet {
 		return err
 	}
@@ -68,7 +68,7 @@ func (d *database) setIdentity(ctx context.Context, t *listed, rule identityRule
 	if rule.index != "" {
 		identity = "USING INDEX " + quote(rule.index)
 	}
-	table := quote(t.schema, t.name)
+	table := t.quoted()
 	alter := "ALTER TABLE " + table + " REPLICA IDENTITY " + identity
 	if rule.kind != "FULL" { // the connector then moves a table without an identity to the twin
 		return d.exec(ctx, "SET LOCAL lock_timeout = '2s';"+alter)

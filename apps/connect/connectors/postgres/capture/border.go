@@ -71,23 +71,16 @@ func (b *border) find(t *table) (columns []int, ok bool) {
 	return columns, true
 }
 
-// order returns the expressions by which rows are sorted.
-func (b *border) order() string {
+// hash returns the expression by which the rows are sorted if IsHashed is set.
+func (b *border) hash() string {
 	var parts []string
 	for _, name := range b.Columns {
-		if b.IsHashed {
-			parts = append(parts, fmt.Sprintf("concat(num_nulls(%[1]s), %[1]s, chr(31))", quote(name)))
-		} else {
-			parts = append(parts, quote(name))
-		}
+		parts = append(parts, fmt.Sprintf("concat(num_nulls(%[1]s), %[1]s, chr(31))", quote(name)))
 	}
-	if b.IsHashed {
-		return `encode(sha256(convert_to(` + strings.Join(append(parts, "''"), " || ") + `, 'UTF8')), 'hex') COLLATE "C"`
-	}
-	return strings.Join(parts, ", ")
+	return `encode(sha256(convert_to(` + strings.Join(append(parts, "''"), " || ") + `, 'UTF8')), 'hex') COLLATE "C"`
 }
 
-// hashRow returns what [border.order] computes.
+// hashRow returns what [border.hash] computes.
 func hashRow(columns []int, row []cell) string {
 	var text []byte
 	for _, i := range columns {
@@ -99,15 +92,6 @@ func hashRow(columns []int, row []cell) string {
 	}
 	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:])
-}
-
-// castParameters returns parameters with the types of some columns, beginning with a number.
-func castParameters(t *table, columns []int, first int) string {
-	parts := make([]string, len(columns))
-	for n, i := range columns {
-		parts[n] = "$" + strconv.Itoa(first+n) + t.columns[i].cast
-	}
-	return strings.Join(parts, ", ")
 }
 
 // covers reports whether a row is among those that have been read. isOld is set for a row that a

@@ -85,15 +85,15 @@ func (o *options) checkTables(l *listing) (errs []error) {
 	const setting = "table.include.list"
 	include := o.Tables.Include
 	for _, t := range sorted(l.captured) {
-		if include.Names(t.String()) && !t.hasIdentity && !(o.Skips("u") && o.Skips("d")) {
+		if include.Names(t.String()) && !t.isIdentified && !(o.Skips("u") && o.Skips("d")) {
 			cause := "has no primary key or replica identity: add a key"
-			if t.isDeferred {
+			if t.isDeferred() {
 				cause = "has a deferrable primary key, which cannot be a replica identity: make it NOT DEFERRABLE"
 			}
 			errs = append(errs, connect.Invalid(setting, "%s %s, run ALTER TABLE %s REPLICA IDENTITY FULL, "+
-				"or capture only inserts with skipped.operations=u,d", t, cause, quote(t.schema, t.name)))
+				"or capture only inserts with skipped.operations=u,d", t, cause, t.quoted()))
 		}
-		if t.unsentKey != "" && t.isPartitioned && !o.Skips("d") {
+		if t.unsentKey != "" && !t.storesRows() && !o.Skips("d") {
 			errs = append(errs, connect.Invalid(setting, "%s, and do the same for each further partition", t.unsentKey))
 		}
 	}
@@ -115,12 +115,12 @@ func (o *options) checkTables(l *listing) (errs []error) {
 // checkMasks refuses masks that name a column which they cannot hide.
 func (d *database) checkMasks(ctx context.Context, l *listing) (errs []error) {
 	for _, t := range sorted(l.captured) {
-		if !d.HasMasks() || len(d.nextExclusions(nil, t)) == 0 {
+		if !d.HasMasks() || len(d.nextExclusions(nil, t.names, t.Columns)) == 0 {
 			continue
 		}
-		columns, err := d.readColumns(ctx, t.oid, d.Bool("snapshot.generated.columns"))
+		columns, err := d.readColumns(ctx, t.OID, d.Bool("snapshot.generated.columns"))
 		if err == nil {
-			_, err = d.newTable(ctx, t.oid, t.schema, t.name, columns, nil)
+			_, err = d.newTable(ctx, t.OID, t.Schema, t.Name, columns, nil)
 		}
 		errs = append(errs, err)
 	}
@@ -135,18 +135,18 @@ func (d *database) checkKeys(ctx context.Context, l *listing) (errs []error) {
 			if !custom.Table.Match(found.String()) {
 				continue
 			}
-			columns, err := d.readColumns(ctx, found.oid, false)
+			columns, err := d.readColumns(ctx, found.OID, false)
 			if err != nil {
 				return append(errs, err)
 			}
-			t := bareTable(found.schema, found.name, columns)
+			t := bareTable(found.Schema, found.Name, columns)
 			for _, p := range custom.Columns {
 				exists := slices.ContainsFunc(columns, func(c column) bool { return p.MatchString(c.Name) })
 				if p.Name != "" && custom.Table.Names(t.String()) && !exists {
 					errs = append(errs, connect.Invalid(setting, "%s has no column %s", t, p.Name))
 				}
 			}
-			if found.hasIdentity && !t.identifies(d.keyOf(t)) && !d.Skips("d") {
+			if found.isIdentified && !t.identifies(d.keyOf(t)) && !d.Skips("d") {
 				errs = append(errs, connect.Invalid(setting, "PostgreSQL does not send this key with a delete: run ALTER TABLE %s "+
 					"REPLICA IDENTITY FULL", quote(t.Schema, t.Name)))
 			}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/jackc/pglogrepl"
 
@@ -62,7 +61,7 @@ func (r *stream) readChunk(ctx context.Context, l *listed, condition string) (_ 
 		_, err = r.db.conn.PgConn().Prepare(ctx, "", "SELECT FROM "+l.from()+" WHERE "+condition, nil)
 	}
 	if err == nil && !c.isLast {
-		err = r.fillChunk(ctx, c, l, cmp.Or(condition, "true"))
+		err = r.fillChunk(ctx, c, l, condition)
 	}
 	var end int64
 	if err == nil {
@@ -81,7 +80,7 @@ func (r *stream) beginChunk(ctx context.Context, l *listed) (c *chunk, err error
 	c = &chunk{}
 	c.horizon, err = r.db.readHorizon(ctx)
 	if err == nil {
-		c.table, _, err = r.db.lock(ctx, l, r.at.Layouts[l.oid].Excluded, r.db.streamsGenerated(l))
+		c.table, _, err = r.db.lock(ctx, l, r.at.Layouts[l.OID].Excluded, r.db.streamsGenerated(l))
 	}
 	if err != nil {
 		return nil, err
@@ -104,21 +103,17 @@ func (r *stream) beginChunk(ctx context.Context, l *listed) (c *chunk, err error
 
 // findEnd reads the highest key, so that a snapshot ends although its table grows.
 func (r *stream) findEnd(ctx context.Context, c *chunk, l *listed) error {
-	if c.MayRepeatKeys {
-		null, err := r.db.texts(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE NOT (ROW(%s) IS NOT NULL) LIMIT 1", l.from(),
-			c.border.order()), nil)
+	all := c.table.queryBy(l.catalogTable, c.Key)
+	if key := all.order(""); c.MayRepeatKeys {
+		null, err := r.db.texts(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE NOT (ROW(%s) IS NOT NULL) LIMIT 1", l.from(), key), nil)
 		if null != nil {
-			err = keyError{fmt.Errorf("%s has NULL in %s: ask for a blocking snapshot", l, c.border.order())}
+			err = keyError{fmt.Errorf("%s has NULL in %s: ask for a blocking snapshot", l, key)}
 		}
 		if err != nil {
 			return err
 		}
 	}
-	var order []string
-	for _, name := range c.border.Columns {
-		order = append(order, quote(name)+" DESC")
-	}
-	highest, err := r.db.texts(ctx, fmt.Sprintf("SELECT %s FROM %s ORDER BY %s LIMIT 1", c.border.order(), l.from(), strings.Join(order, ", ")), nil)
+	highest, err := r.db.texts(ctx, all.highestKey().sql(), nil)
 	for _, value := range highest {
 		c.end = append(c.end, string(value))
 	}
@@ -129,9 +124,8 @@ func (r *stream) findEnd(ctx context.Context, c *chunk, l *listed) error {
 func (r *stream) fillChunk(ctx context.Context, c *chunk, l *listed, condition string) error {
 	size := r.options.ChunkSize()
 	b, limit := c.border, min(cmp.Or(r.window.limit, size), size)
-	query := fmt.Sprintf("%s AND (%s) <= (%s) AND (%s\n) ORDER BY %[2]s FETCH FIRST %[5]d ROWS WITH TIES", selectRows(c.table, l, b, false), b.order(),
-		castParameters(c.table, c.Key, len(b.Last)+1), condition, limit)
-	rows := r.db.conn.PgConn().ExecParams(ctx, query, parameters(slices.Concat(b.Last, c.end)), nil, nil, nil)
+	query := l.query(c.table, c.Key).after(b.Last).upTo(c.end).where(condition).first(limit)
+	rows := r.db.readRows(ctx, query)
 	var buffer core.Events
 	var row []cell
 	isFull := func() bool {
@@ -154,7 +148,7 @@ func (r *stream) fillChunk(ctx context.Context, c *chunk, l *listed, condition s
 		return err
 	}
 	if limit == 1 {
-		return keyError{fmt.Errorf("too many rows of %s have the same %s: ask for a blocking snapshot", l, b.order())}
+		return keyError{fmt.Errorf("too many rows of %s have the same %s: ask for a blocking snapshot", l, query.order(""))}
 	}
 	r.window.limit = max(min(limit, c.Len())/8, 1)
 	return errStale

@@ -33,7 +33,7 @@ func (c *comparison) correctEarlyInserts(ctx context.Context) error {
 	batch := c.events.Records
 	for oid, all := range byTable {
 		for inserts := range slices.Chunk(all, keysPerQuery) {
-			err := c.readPresent(ctx, oid, func(now *table, query string) error {
+			err := c.readPresent(ctx, oid, func(now *table, query rowQuery) error {
 				present, err := c.readInserted(ctx, now, query, inserts)
 				for i := 0; err == nil && i < len(inserts); i++ {
 					c.events.Records = nil
@@ -67,23 +67,18 @@ func (e earlyInsert) rowIn(now *table) []cell {
 }
 
 // readInserted returns the present rows that have the keys of some inserts, by [hashRow].
-func (c *comparison) readInserted(ctx context.Context, now *table, query string, inserts []earlyInsert) (
+func (c *comparison) readInserted(ctx context.Context, now *table, query rowQuery, inserts []earlyInsert) (
 	map[string][]cell, error) {
 	const dataException = "22"
 	key := now.ownKey()
-	var tuples, values []string
-	for _, insert := range inserts {
-		tuples = append(tuples, castParameters(now, key, len(values)+1))
-		row := insert.rowIn(now)
-		for _, i := range key {
-			if row[i].Kind != core.TextCell {
-				return nil, errOtherKey
-			}
-			values = append(values, row[i].Text)
+	keys := make([][]string, len(inserts))
+	for i, insert := range inserts {
+		keys[i] = keyTexts(key, insert.rowIn(now))
+		if keys[i] == nil {
+			return nil, errOtherKey
 		}
 	}
-	query += fmt.Sprintf(" AND (%s) IN (VALUES (%s))", borderBy(now, 0, key).order(), strings.Join(tuples, "), ("))
-	rows, present := c.db.conn.PgConn().ExecParams(ctx, query, parameters(values), nil, nil, nil), map[string][]cell{}
+	rows, present := c.db.readRows(ctx, query.among(keys...)), map[string][]cell{}
 	for rows.NextRow() {
 		row := make([]cell, len(now.columns))
 		c.events.CopyRow(row, rows.Values())
@@ -150,19 +145,19 @@ func (c *comparison) noteKey(oid uint32, key string) bool {
 }
 
 // addMoved adds an update for each early row whose key no insert had, as after a change of the key.
-func (c *comparison) addMoved(ctx context.Context, r *stream, now *table, query string, e earlyTable) error {
+func (c *comparison) addMoved(ctx context.Context, r *stream, now *table, query rowQuery, e earlyTable) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	query += fmt.Sprintf(" AND age(xmin) > age('%d'::xid)", e.Next)
+	query = query.where(fmt.Sprintf("age(xmin) > age('%d'::xid)", e.Next))
 	for _, id := range e.Running {
-		query += fmt.Sprintf(" AND xmin <> '%d'::xid", id)
+		query = query.where(fmt.Sprintf("xmin <> '%d'::xid", id))
 	}
 	source := r.sender.sourceValues(r.options.server.Database.Text, time.Now().Truncate(time.Microsecond),
 		int64(e.Next))
 	source[core.SourceSequence] = r.receiver.sequence(r.at.LSN)
 	source[sourceLSN] = int64(r.at.LSN)
 	key, row := now.ownKey(), make([]cell, len(now.columns))
-	rows := r.db.conn.PgConn().ExecParams(ctx, query, nil, nil, nil, nil)
+	rows := r.db.readRows(ctx, query)
 	for rows.NextRow() {
 		r.events.CopyRow(row, rows.Values())
 		if !c.keys[shortKey(now.oid, hashRow(key, row))] {

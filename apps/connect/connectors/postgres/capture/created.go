@@ -124,10 +124,10 @@ func (r *stream) followRoot(described *pglogrepl.RelationMessage) {
 	}
 	r.tables.remember()
 	if part := r.tables.remembered.all[described.RelationID]; part != nil {
-		if root := r.tables.remembered.captured[part.root]; root != nil {
-			described.RelationID = root.oid
-			described.Namespace = root.schema
-			described.RelationName = root.name
+		if root := r.tables.remembered.captured[part.Root]; root != nil {
+			described.RelationID = root.OID
+			described.Namespace = root.Schema
+			described.RelationName = root.Name
 		}
 	}
 }
@@ -138,8 +138,8 @@ func (r *stream) isGoneUnseen(d *pglogrepl.RelationMessage) bool {
 	l := r.tables.listing.Load()
 	t := l.all[d.RelationID]
 	isGone := t == nil
-	if !isGone && r.tables.readsOnce && (t.name != d.RelationName || t.schema != d.Namespace) {
-		isGone = l.captured[t.oid] == nil
+	if !isGone && r.tables.readsOnce && (t.Name != d.RelationName || t.Schema != d.Namespace) {
+		isGone = l.captured[t.OID] == nil
 	}
 	return isGone && l.horizon.has(r.transaction.id) && r.options.Bool("stream.new.tables")
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"hash/maphash"
 	"slices"
-	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -116,14 +115,7 @@ func (r *stream) release(ctx context.Context, t *table, old []cell, h holder, so
 		r.options.Skips("c") {
 		return err
 	}
-	results := make([]string, len(t.columns))
-	for i, c := range t.columns {
-		results[i] = "NULL"
-		if c.cast != "" && (slices.Contains(t.Fields, i) || slices.Contains(t.Key, i)) {
-			results[i] = quote(c.Name)
-		}
-	}
-	values, err := r.lookUp(ctx, t, t.Key, old, strings.Join(results, ", "))
+	values, err := r.lookUp(ctx, t, t.Key, old)
 	if err != nil {
 		return fmt.Errorf("a row of %s, whose key is deferrable, cannot be read: %w", t, err)
 	}

@@ -84,13 +84,7 @@ func (c *comparison) forgetTable(oid uint32) {
 
 // isComparable reports whether the early changes of a new table are wanted and can be made up for.
 func (t *listed) isComparable(o *options) bool {
-	return t.hasIdentity && t.hasKey && !o.Skips("c") && (!o.Skips("u") || !o.Skips("d"))
-}
-
-func (c *comparison) readInsertLSN(ctx context.Context) (pglogrepl.LSN, error) {
-	var lsn int64
-	err := c.db.scan(ctx, "SELECT (pg_current_wal_insert_lsn() - '0/0')::int8", nil, &lsn)
-	return pglogrepl.LSN(lsn), err
+	return t.isIdentified && t.hasKey() && !o.Skips("c") && (!o.Skips("u") || !o.Skips("d"))
 }
 
 // pollWriters sets a table's horizon if the writers that the first call has found have ended. ALTER
@@ -114,7 +108,7 @@ func (c *comparison) pollWriters(ctx context.Context, oid uint32) error {
 	if err != nil {
 		return err
 	}
-	until, err := c.readInsertLSN(ctx)
+	until, err := c.db.readLogEnd(ctx)
 	c.at.setEarly(oid, &earlyTable{Next: h.next, Running: h.running, Until: until, Differs: c.at.Early[oid].Differs})
 	return err
 }
@@ -177,25 +171,25 @@ func (c *comparison) endComparison(ctx context.Context, r *stream, oid uint32) e
 	if err := r.db.awaitVisible(ctx, r.transaction); err != nil {
 		return err
 	}
-	err := c.readPresent(ctx, oid, func(now *table, query string) error { return c.addMoved(ctx, r, now, query, e) })
+	err := c.readPresent(ctx, oid, func(now *table, query rowQuery) error { return c.addMoved(ctx, r, now, query, e) })
 	if err != nil {
 		return err
 	}
 	e.IsCompared = true
-	e.Until, err = c.readInsertLSN(ctx)
+	e.Until, err = c.db.readLogEnd(ctx)
 	c.at.setEarly(oid, &e)
 	return err
 }
 
 var errOtherKey = errors.New("its key has changed")
 
-// readPresent calls read with a table as it is now, and a query for its rows that ends in a
-// condition. It reports a table that cannot be compared any more.
-func (c *comparison) readPresent(ctx context.Context, oid uint32, read func(now *table, query string) error) error {
+// readPresent calls read with a table as it is now, and a query for its rows. It reports a table
+// that cannot be compared any more.
+func (c *comparison) readPresent(ctx context.Context, oid uint32, read func(now *table, query rowQuery) error) error {
 	const undefinedColumn = "42703"
 	for {
 		l := c.tables.listing.Load().captured[oid]
-		if l == nil || !l.hasKey {
+		if l == nil || !l.hasKey() {
 			break
 		}
 		now, _, err := c.db.lock(ctx, l, c.at.Layouts[oid].Excluded, false)
@@ -203,7 +197,7 @@ func (c *comparison) readPresent(ctx context.Context, oid uint32, read func(now 
 			break
 		}
 		if err == nil {
-			err = read(now, selectRows(now, l, borderBy(now, 0, now.ownKey()), false))
+			err = read(now, l.query(now, now.ownKey()))
 		}
 		if err == nil {
 			return nil

@@ -42,17 +42,15 @@ func (o *options) inForce(old exclusions) exclusions {
 	return all
 }
 
-// nextExclusions adds the columns that the list matches now to earlier ones.
-func (o *options) nextExclusions(old exclusions, t *listed) exclusions {
+// nextExclusions adds the columns that the list matches now to earlier ones, for a table with
+// several names.
+func (o *options) nextExclusions(old exclusions, names []string, columns []catalogColumn) exclusions {
 	if o.Protected == nil {
 		return nil
 	}
 	next := o.inForce(old)
-	for i, a := range t.attributes {
-		if a.Name == "" && o.Bool("snapshot.generated.columns") {
-			a.Name = a.Generated
-		}
-		for _, table := range t.names {
+	for i, a := range columns {
+		for _, table := range names {
 			e := exclusion{table, a.Name, a.Type}
 			if _, isKnown := next[i+1]; a.Name != "" && (o.Columns.Exclude.Match(e.String()) ||
 				(!isKnown && o.Protected.Match(e.String()))) {

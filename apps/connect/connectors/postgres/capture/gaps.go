@@ -55,7 +55,7 @@ func (s *tableState) admit(l *listing) {
 		}
 		if s.isNewTable(oid) && s.publication.hasAllInserts && t.isComparable(s.options) && !t.isWhole {
 			// An attached partition, or SET LOGGED, brings rows without inserts.
-			s.at.setEarly(oid, &earlyTable{Differs: t.file != oid})
+			s.at.setEarly(oid, &earlyTable{Differs: t.File != oid})
 		}
 		if missed != "" && !t.isWhole && (s.options.behavior.reportsGaps || s.readsOnce) {
 			s.warnMissed(t.String(), missed)
@@ -66,16 +66,16 @@ func (s *tableState) admit(l *listing) {
 
 // admission reports whether an unread table goes without a snapshot, and what its topic then lacks.
 func (s *tableState) admission(t *listed) (isStreamed bool, missed string) {
-	p, isNew := s.publication, s.isNewTable(t.oid)
-	_, isKnown := s.at.Known[t.oid]
+	p, isNew := s.publication, s.isNewTable(t.OID)
+	_, isKnown := s.at.Known[t.OID]
 	switch {
 	case isNew && p.isAllTables:
 		return true, ""
-	case isNew && p.hasAllInserts && t.isPartitioned && t.isComparable(s.options):
+	case isNew && p.hasAllInserts && !t.storesRows() && t.isComparable(s.options):
 		return true, "the rows of any partition that was gone before the connector saw the new table"
-	case isNew && p.hasAllInserts && t.isPartitioned:
+	case isNew && p.hasAllInserts && !t.storesRows():
 		return true, earlyChanges + ", and the rows of any partition that was gone by then"
-	case isNew && p.hasAllInserts && (t.isComparable(s.options) || !t.hasIdentity ||
+	case isNew && p.hasAllInserts && (t.isComparable(s.options) || !t.isIdentified ||
 		(s.options.Skips("u") && s.options.Skips("d"))):
 		return true, ""
 	case isNew && p.hasAllInserts:
@@ -88,9 +88,9 @@ func (s *tableState) admission(t *listed) (isStreamed bool, missed string) {
 		return false, ""
 	case s.readsOnce && s.wasCaptured(t):
 		return true, "any changes from before it returned to the capture, or took another table's place"
-	case s.readsOnce && !s.rereadsAll && !s.at.IsSnapshot && slices.Contains(s.at.Added, t.oid):
+	case s.readsOnce && !s.rereadsAll && !s.at.IsSnapshot && slices.Contains(s.at.Added, t.OID):
 		return true, "its rows from before it was added to the lists; " + gapsSetting + "=true reads tables added later"
-	case isKnown || s.firstTables[t.oid] != nil:
+	case isKnown || s.firstTables[t.OID] != nil:
 		return false, ""
 	}
 	return false, "it has joined the capture late, so its snapshot lacks any rows that were deleted by then"
@@ -100,23 +100,23 @@ func (s *tableState) admission(t *listed) (isStreamed bool, missed string) {
 // partitions or their table, or from a table that it replaces.
 func (s *tableState) wasCaptured(t *listed) bool {
 	for oid, k := range s.at.Known {
-		if s.hasRows(oid) && slices.Contains(k.Files, t.file) {
+		if s.hasRows(oid) && slices.Contains(k.Files, t.File) {
 			return true
 		}
 	}
-	return s.isSuccessor(t) || slices.ContainsFunc(t.parts, func(p part) bool { return s.hasRows(p.oid) }) ||
-		slices.ContainsFunc(s.at.Former, func(f formerTable) bool { return f.OID == t.oid })
+	return s.isSuccessor(t) || slices.ContainsFunc(t.parts, func(p *catalogTable) bool { return s.hasRows(p.OID) }) ||
+		slices.ContainsFunc(s.at.Former, func(f formerTable) bool { return f.OID == t.OID })
 }
 
 // isSuccessor reports whether another table has been captured under a table's name.
 func (s *tableState) isSuccessor(t *listed) bool {
 	name := t.String()
 	for oid, k := range s.at.Known {
-		if oid != t.oid && k.Name == name && s.hasRows(oid) {
+		if oid != t.OID && k.Name == name && s.hasRows(oid) {
 			return true
 		}
 	}
-	return slices.ContainsFunc(s.at.Former, func(f formerTable) bool { return f.OID != t.oid && f.Name == name })
+	return slices.ContainsFunc(s.at.Former, func(f formerTable) bool { return f.OID != t.OID && f.Name == name })
 }
 
 // passGaps reports the tables whose changes may have gone unpublished, and has them continue

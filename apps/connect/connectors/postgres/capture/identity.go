@@ -28,7 +28,7 @@ func (o *options) keyNames(l *listed) (names []string) {
 			columns = append(columns, c)
 		}
 	}
-	for _, i := range o.keyOf(bareTable(l.schema, l.name, columns)) {
+	for _, i := range o.keyOf(bareTable(l.Schema, l.Name, columns)) {
 		names = append(names, columns[i].Name)
 	}
 	return names
@@ -37,17 +37,17 @@ func (o *options) keyNames(l *listed) (names []string) {
 // unsentKey returns why a table's deletes and changed keys can lack the old key, with the remedy.
 // It is empty if they have it, or are not captured.
 func (o *options) unsentKey(t *listed, all map[uint32]*listed) string {
-	if !t.hasIdentity || (o.Skips("u") && o.Skips("d")) || (t.parts == nil && o.Keys == nil && !o.prefersPrimaryKey()) {
+	if !t.isIdentified || (o.Skips("u") && o.Skips("d")) || (t.parts == nil && o.Keys == nil && !o.prefersPrimaryKey()) {
 		return ""
 	}
-	key, senders := o.keyNames(t), map[uint32]*listed{t.oid: t}
+	key, senders := o.keyNames(t), map[uint32]*listed{t.OID: t}
 	for _, p := range t.parts {
-		senders[p.oid] = all[p.oid]
+		senders[p.OID] = all[p.OID]
 	}
 	for _, s := range sorted(senders) {
 		if slices.ContainsFunc(s.attributes, func(a attribute) bool { return !a.IsIdentity && slices.Contains(key, a.Name) }) {
 			return "the replica identity of " + s.String() + " lacks a part of the key " + strings.Join(key, ", ") +
-				": run ALTER TABLE " + quote(s.schema, s.name) + " REPLICA IDENTITY FULL"
+				": run ALTER TABLE " + s.quoted() + " REPLICA IDENTITY FULL"
 		}
 	}
 	return ""

@@ -76,8 +76,8 @@ func (r *stream) openWindow(ctx context.Context, first core.Request[uint32]) err
 	if l == nil {
 		return r.giveUp(ctx, "its table is not captured")
 	}
-	isReady, err := r.awaitWriters(ctx, l.oid)
-	if _, isRead := r.tables.read[l.oid]; isReady && isRead && !r.tables.isRenamed(l) {
+	isReady, err := r.awaitWriters(ctx, l.OID)
+	if _, isRead := r.tables.read[l.OID]; isReady && isRead && !r.tables.isRenamed(l) {
 		r.window.chunk, err = r.readChunk(ctx, l, first.Filter)
 	}
 	if refusal, is := errors.AsType[keyError](err); is {

@@ -77,7 +77,7 @@ func (s *tableState) compareKeys(old, next layout, t *listed) {
 		s.judge(t, core.KeyChanged.Because(core.OtherKeyForm))
 	case old.KeySchema != 0 && old.KeySchema != next.KeySchema:
 		s.judge(t, core.KeyRedeclared.Because(core.OtherKeySchema))
-	case t.hasKey && old.KeyVersions != 0 && old.KeyVersions != next.KeyVersions && old.Files != next.Files &&
+	case t.hasKey() && old.KeyVersions != 0 && old.KeyVersions != next.KeyVersions && old.Files != next.Files &&
 		old.Key.OID != 0 && old.Key.OID != next.Key.OID:
 		s.judge(t, core.KeyChanged.Because("only if USING has changed the rewritten key: rows stay under their old keys"))
 	}

@@ -53,7 +53,7 @@ func (s *tableState) remember() bool {
 		if isKnown && s.hasRows(oid) {
 			s.compareParts(old, t)
 		}
-		all[oid] = known{cmp.Or(old.Name, t.String()), t.fullKey, t.isDeferred, t.files, t.links}
+		all[oid] = known{cmp.Or(old.Name, t.String()), t.fullKey(), t.isDeferred(), t.files, t.links}
 	}
 	isSame := maps.EqualFunc(all, s.at.Known, known.equal)
 	s.at.Known = all
@@ -88,7 +88,7 @@ func (s *tableState) warnLeft(oid uint32, l *listing) {
 
 func droppedCause(name string, l *listing) string {
 	for _, successor := range l.captured {
-		if !successor.hasKey && successor.String() == name {
+		if !successor.hasKey() && successor.String() == name {
 			return "replaced; it has no key, so its copies have the rows of both tables"
 		}
 	}
@@ -97,7 +97,7 @@ func droppedCause(name string, l *listing) string {
 
 // withRepeats adds to a cause what it means for a table without a key.
 func withRepeats(cause string, t *listed) string {
-	if t.hasKey {
+	if t.hasKey() {
 		return cause
 	}
 	return cause + "; it has no key, so empty its copies before its topic gets the rows again"

@@ -7,11 +7,12 @@ import (
 	"hash/crc32"
 	"maps"
 	"slices"
+	"strconv"
 
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 )
 
-// attribute is a row of pg_attribute. Dropped columns keep their place, so a place is one column.
+// attribute is a column as a [layout] hashes it. Dropped columns keep their place, so a place is one column.
 type attribute struct {
 	// Name is empty for a column that is dropped or generated.
 	Name string
@@ -33,19 +34,25 @@ type attribute struct {
 	labels []label
 }
 
-// attributesSQL returns those of the table c, whose keys are i and p. It must be in one statement
-// with the table's file.
-const attributesSQL = `(SELECT json_agg(json_build_object('name', CASE WHEN attisdropped OR attgenerated <> '' THEN '' ELSE attname END,
-	'generated', CASE WHEN attgenerated <> '' THEN attname END,
-	'key', CASE WHEN attnum = ANY (coalesce(i.indkey::int2[], p.indkey::int2[])) THEN atthasdef::text END,
-	'isPrimary', attnum = ANY ((p.indkey::int2[])[:p.indnkeyatts - 1]),
-	'isIdentity', relreplident = 'f' OR attnum = ANY ((i.indkey::int2[])[:i.indnkeyatts - 1]),
-	'type', atttypid::int8, 'modifier', atttypmod,
-	'version', a.xmin::text, 'isFilled', atthasmissing OR relkind = 'p' AND (atthasdef OR EXISTS (
-		WITH RECURSIVE below(id) AS (SELECT c.oid UNION ALL SELECT inhrelid FROM pg_inherits, below WHERE inhparent = id)
-		SELECT FROM below, pg_attribute b WHERE (b.attrelid, b.attname) = (id, a.attname) AND b.atthasmissing))
-	) ORDER BY attnum)
-	FROM pg_attribute a WHERE attrelid = c.oid AND attnum > 0)`
+func (l *listed) describeAttributes() (all []attribute) {
+	for i, c := range l.Columns {
+		number := i + 1
+		hasDefault := slices.Contains(l.Defaulted, number)
+		a := attribute{Name: c.Name, Type: c.Type, Modifier: c.Modifier, Version: c.Version,
+			IsPrimary: l.Primary.has(number), IsIdentity: l.Identity == "f" || l.IdentityIndex.has(number)}
+		if c.Generated != "" {
+			a.Name, a.Generated = "", c.Name
+		}
+		if l.hasKey() && slices.Contains(l.key().Covered, number) {
+			a.Key = strconv.FormatBool(hasDefault)
+		}
+		a.IsFilled = (!l.storesRows() && hasDefault) || slices.ContainsFunc(l.tree(), func(p *catalogTable) bool {
+			return len(p.Filled) > 0 && slices.Contains(p.Filled, columnNamed(p.Columns, c.Name)+1)
+		})
+		all = append(all, a)
+	}
+	return all
+}
 
 // A column has two hashes in a layout, of its name and of its type.
 const hashBytes, columnBytes = 3, 2 * hashBytes
@@ -118,16 +125,16 @@ func (o *options) isSent(t *listed, excluded exclusions, i int) bool {
 func (o *options) nextLayout(old layout, t *listed) layout {
 	next := old
 	next.Columns = nil
-	next.Files = checksum(t.file, t.files)
+	next.Files = checksum(t.File, t.files)
 	next.Versions = versionsOf(t.attributes)
-	next.Excluded = o.nextExclusions(old.Excluded, t)
+	next.Excluded = o.nextExclusions(old.Excluded, t.names, t.Columns)
 	next.KeySchema = cmp.Or(keySchemaOf(t.attributes), old.KeySchema)
 	next.KeyForm = cmp.Or(o.keyForm(t), old.KeyForm)
 	isOutsideKey := func(a attribute) bool { return a.Key == "" }
 	next.KeyVersions = versionsOf(slices.DeleteFunc(slices.Clone(t.attributes), isOutsideKey))
 	next.Unlogged = t.unloggedParts()
 	next.Enums = enumLayouts(t.attributes)
-	next.Key = cmp.Or(t.keyIndex, old.Key)
+	next.Key = cmp.Or(t.keyIndex(), old.Key)
 	for i, a := range t.attributes {
 		switch {
 		case o.isSent(t, next.Excluded, i):
@@ -165,12 +172,12 @@ func versionsOf(attributes []attribute) uint32 {
 // changesSince returns what has happened to a table since an old layout. The status names the last
 // harmful change, so the columns come last.
 func (o *options) changesSince(old layout, t *listed, excluded exclusions) (changes []core.Change) {
-	isRewritten := checksum(t.file, t.files) != old.Files
+	isRewritten := checksum(t.File, t.files) != old.Files
 	before := slices.Collect(slices.Chunk(old.Columns, columnBytes))
 	switch {
 	case isRewritten && versionsOf(t.attributes[:min(len(before), len(t.attributes))]) != old.Versions:
 		changes = append(changes, core.ValuesChanged.Because("a column was rewritten"))
-	case t.keyIndex.replaces(old.Key):
+	case t.keyIndex().replaces(old.Key):
 		changes = append(changes, core.ValuesChanged.Because("the key was dropped and added again"))
 	case t.hasLogged(old.Unlogged):
 		changes = append(changes, core.ValuesChanged.Because("an unlogged partition was made logged"))
@@ -248,7 +255,7 @@ func (s *tableState) compareLayouts() {
 
 // judge reports a migration unless it is harmless, and returns whether to read the table again.
 func (s *tableState) judge(t *listed, changes ...core.Change) (readsAgain bool) {
-	v := s.options.Judge(core.Migration{Table: t.String(), HasKey: t.hasKey, Changes: changes})
+	v := s.options.Judge(core.Migration{Table: t.String(), HasKey: t.hasKey(), Changes: changes})
 	s.at.Notes.Warn(s.task, v.Notes...)
 	return v.ReadsAgain
 }

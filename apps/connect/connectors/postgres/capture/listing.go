@@ -1,7 +1,7 @@
 package capture
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,30 +15,19 @@ import (
 // for a while. It is negative if updates are not published, and 0 if there is no such entry.
 type membership int64
 
-// listed is a table in the catalog.
+// listed is a table of the catalog, with the conclusions of ordinary capture.
 type listed struct {
-	oid          uint32
-	schema, name string
-	// names has those of the tables above it, and its own, as SCHEMA.TABLE.
+	*catalogTable
+	// names has the tables above it, and itself, as SCHEMA.TABLE.
 	names []string
-	// root is the top of the partitioned table that it is, or is a part of; otherwise 0.
-	root          uint32
-	isPartitioned bool
-	// hasIdentity is set if its updates and deletes can be published.
-	hasIdentity, hasKey bool
-	// fullKey has the primary key under REPLICA IDENTITY FULL, and isDeferred is set if it is
-	// deferrable.
-	fullKey    []string
-	isDeferred bool
-	// parts are its partitions, and files has theirs, in order. A truncate replaces a file.
-	parts []part
+	// isIdentified is set if its updates and deletes can be published.
+	isIdentified bool
+	// parts are the partitions that store its rows. It is nil below the top of a partitioned table.
+	parts []*catalogTable
+	// files has their files, in order. A truncate replaces a file.
 	files []uint32
 	// links is a hash of the transactions that have attached its partitions, or 0 without any.
 	links uint32
-	// file is its own, or 0 if it is partitioned.
-	file uint32
-	// keyIndex is zero if it has no key.
-	keyIndex keyIndex
 	// attributes has one for each column that it has ever had.
 	attributes []attribute
 	// obstacle is why it cannot be captured, or empty.
@@ -47,8 +36,6 @@ type listed struct {
 	unsentKey string
 	// unsentColumns has the wanted generated columns that its changes lack, with the table's name.
 	unsentColumns []string
-	// isOwned is set if the user can add it to a publication.
-	isOwned bool
 
 	membership membership
 	// publication is the name of the one that has it.
@@ -63,7 +50,25 @@ type listed struct {
 	columns   []string
 }
 
-func (l *listed) String() string { return l.schema + "." + l.name }
+func (l *listed) hasKey() bool { return l.key() != nil }
+
+// key returns the index of the replica identity, or else the primary key, or nil.
+func (l *listed) key() *tableIndex { return cmp.Or(l.IdentityIndex, l.Primary) }
+
+// keyIndex is zero for a table without a key.
+func (l *listed) keyIndex() keyIndex { return cmp.Or(l.key(), &tableIndex{}).keyIndex }
+
+func (l *listed) isDeferred() bool { return l.Primary != nil && l.Primary.IsDeferred }
+
+// fullKey returns the primary key under REPLICA IDENTITY FULL, where the stream lacks it.
+func (l *listed) fullKey() (names []string) {
+	if l.Identity == "f" && l.Primary != nil {
+		for _, number := range l.Primary.Columns {
+			names = append(names, l.Columns[number-1].Name)
+		}
+	}
+	return names
+}
 
 // listing is the state of the database's tables at one time. It does not change once it is shared.
 type listing struct {
@@ -83,65 +88,42 @@ type listing struct {
 	omitted string
 }
 
-// readTables takes missing rights as no obstacle for the tables whose capture has begun. The stream
-// needs none, and would lose their changes for good.
-func (d *database) readTables(ctx context.Context, begun []uint32) (all map[uint32]*listed, err error) {
-	all = map[uint32]*listed{}
-	var l listed
-	var link string
-	var p part
-	parts, links := map[uint32][]part{}, map[uint32]uint32{}
-	err = d.each(ctx, `SELECT c.oid, nspname, relname, relkind = 'p',
-			CASE WHEN relispartition OR relkind = 'p' THEN coalesce(pg_partition_root(c.oid)::oid, 0) ELSE 0 END,
-			relreplident = 'f' AND (relkind = 'r' OR p.indrelid IS NOT NULL) AND (current_setting('server_version_num')::int < 180000
-				OR NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '')) OR i.indrelid IS NOT NULL,
-			coalesce(p.indrelid, i.indrelid) IS NOT NULL, pg_has_role(relowner, 'USAGE'),
-			CASE WHEN relpersistence <> 'p' THEN 'it is unlogged'
-				WHEN EXISTS (SELECT FROM pg_attribute, coalesce(i.indkey::int2[], p.indkey::int2[]) key WHERE attrelid = c.oid
-					AND attgenerated <> '' AND attnum = ANY (key[:coalesce(i.indnkeyatts, p.indnkeyatts) - 1]))
-				THEN 'its key has a generated column, which events lack'
-				WHEN $1 AND c.oid <> ALL (coalesce($2::oid[], '{}'))
-					AND NOT (has_any_column_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'))
-				THEN 'the user lacks SELECT on it, or USAGE on its schema' ELSE '' END,
-			CASE WHEN relreplident = 'f' THEN (SELECT array_agg(attname::text ORDER BY array_position(p.indkey::int2[], attnum))
-				FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY ((p.indkey::int2[])[:p.indnkeyatts - 1])) END,
-			coalesce(NOT p.indimmediate, false), relfilenode,
-			coalesce((SELECT h.xmin::text FROM pg_inherits h WHERE relispartition AND inhrelid = c.oid), ''),
-			coalesce((SELECT min(oid) FROM pg_constraint WHERE conrelid = c.oid AND conindid = k.oid AND contype IN ('p', 'u')), k.oid, 0),
-			coalesce(k.file, 0), `+attributesSQL+`, relpersistence = 'u', `+isAttachedSQL+`, `+ancestorsSQL+`
-		FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-			LEFT JOIN pg_index p ON p.indrelid = c.oid AND p.indisprimary
-			LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisvalid AND i.indimmediate
-				AND (relreplident = 'd' AND i.indisprimary OR relreplident = 'i' AND i.indisreplident)
-			LEFT JOIN (SELECT oid, relfilenode AS file FROM pg_class) k ON k.oid = coalesce(i.indexrelid, p.indexrelid)
-		WHERE relkind IN ('r', 'p') AND c.oid >= 16384 AND relpersistence <> 't' AND nspname <> 'information_schema'
-			AND relname <> 'spatial_ref_sys'`, []any{d.ReadsRows(), begun},
-		[]any{&l.oid, &l.schema, &l.name, &l.isPartitioned, &l.root, &l.hasIdentity, &l.hasKey, &l.isOwned, &l.obstacle, &l.fullKey,
-			&l.isDeferred, &l.file, &link, &l.keyIndex.OID, &l.keyIndex.File, &l.attributes, &p.isUnlogged, &p.isAttached, &l.names}, func() {
-			l.names = append(l.names, l.String())
-			all[l.oid] = new(l)
-			l.names = nil
-			l.fullKey = nil
-			l.attributes = nil
-			if l.root != 0 && l.file != 0 {
-				p.oid = l.oid
-				p.file = l.file
-				parts[l.root] = append(parts[l.root], p)
-				links[l.root] += checksum(link)
-			}
-		})
-	for _, t := range all {
-		t.parts = parts[t.oid]
-		t.links = links[t.oid]
-		for _, p := range t.parts {
-			t.files = append(t.files, p.file)
+// listTables derives the tables from a catalog. It takes missing rights as no obstacle for the
+// tables whose capture has begun. The stream needs none, and would lose their changes for good.
+func (o *options) listTables(catalog []*catalogTable, version int, begun []uint32) map[uint32]*listed {
+	all := map[uint32]*listed{}
+	for _, t := range catalog {
+		if t.Kind == "f" {
+			continue
 		}
-		slices.Sort(t.files)
-		if root := all[t.root]; root != nil && !t.isPartitioned && !t.hasIdentity {
-			root.hasIdentity = false
+		l := &listed{catalogTable: t, names: append(slices.Clone(t.Above), t.String())}
+		l.attributes = l.describeAttributes()
+		isGenerated := func(c catalogColumn) bool { return c.Generated != "" }
+		sendsWholeRows := t.Identity == "f" && (t.storesRows() || t.Primary != nil) &&
+			(version < generatedVersion || !slices.ContainsFunc(t.Columns, isGenerated))
+		l.isIdentified = sendsWholeRows || t.IdentityIndex != nil
+		switch {
+		case !t.IsLogged:
+			l.obstacle = "it is unlogged"
+		case l.hasKey() && slices.ContainsFunc(l.key().Columns, func(n int) bool { return isGenerated(t.Columns[n-1]) }):
+			l.obstacle = "its key has a generated column, which events lack"
+		case !t.IsPartlyReadable && o.ReadsRows() && !slices.Contains(begun, t.OID):
+			l.obstacle = "the user lacks SELECT on it, or USAGE on its schema"
+		}
+		all[t.OID] = l
+	}
+	for _, t := range catalog {
+		if root := all[t.Root]; root != nil && t.Kind == "r" {
+			root.parts = append(root.parts, t)
+			root.files = append(root.files, t.File)
+			root.links += checksum(t.Link)
+			root.isIdentified = root.isIdentified && all[t.OID].isIdentified
 		}
 	}
-	return all, err
+	for _, t := range all {
+		slices.Sort(t.files)
+	}
+	return all
 }
 
 // choose returns the tables that the settings name. A partitioned table stands for its partitions
@@ -150,18 +132,18 @@ func (o *options) choose(all map[uint32]*listed) (chosen []*listed) {
 	hasChosenPart := map[uint32]bool{}
 	isViaRoot := o.Bool("publish.via.partition.root")
 	for _, l := range sorted(all) {
-		if l.isPartitioned || !o.captures(l.schema, l.name) {
+		if !l.storesRows() || !o.captures(l.Schema, l.Name) {
 			continue
 		}
-		root := all[l.root]
+		root := all[l.Root]
 		if root == nil || (!slices.ContainsFunc(l.names, o.Tables.Exclude.Match) &&
-			!(isViaRoot && o.captures(root.schema, root.name))) {
+			!(isViaRoot && o.captures(root.Schema, root.Name))) {
 			chosen = append(chosen, l)
-			hasChosenPart[l.root] = true
+			hasChosenPart[l.Root] = true
 		}
 	}
 	for _, l := range sorted(all) {
-		if l.root == l.oid && !hasChosenPart[l.oid] && o.captures(l.schema, l.name) && (isViaRoot ||
+		if l.Root == l.OID && !hasChosenPart[l.OID] && o.captures(l.Schema, l.Name) && (isViaRoot ||
 			o.Tables.Include != nil) {
 			chosen = append(chosen, l)
 		}
@@ -187,10 +169,10 @@ func sorted(tables map[uint32]*listed) []*listed {
 		all = append(all, l)
 	}
 	slices.SortFunc(all, func(a, b *listed) int {
-		if a.schema != b.schema {
-			return strings.Compare(a.schema, b.schema)
+		if a.Schema != b.Schema {
+			return strings.Compare(a.Schema, b.Schema)
 		}
-		return strings.Compare(a.name, b.name)
+		return strings.Compare(a.Name, b.Name)
 	})
 	return all
 }
@@ -200,8 +182,8 @@ func (l *listing) facts() map[string]string {
 	var keyless, unsent, limited, uncaptured, generated []string
 	for _, t := range sorted(l.captured) {
 		switch {
-		case t.hasIdentity:
-		case t.isDeferred:
+		case t.isIdentified:
+		case t.isDeferred():
 			keyless = append(keyless, t.String()+" (a deferrable key does not count)")
 		default:
 			keyless = append(keyless, t.String())

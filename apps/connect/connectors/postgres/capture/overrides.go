@@ -41,7 +41,7 @@ func (s *source) readQuery(ctx context.Context, n *snapshot, l *listed, query st
 	if err != nil {
 		return err
 	}
-	statement := selectRows(t, l, &border{}, false)
+	statement := l.query(t, nil).sql()
 	if query != "" {
 		statement, err = n.selectFrom(ctx, t, query)
 	}

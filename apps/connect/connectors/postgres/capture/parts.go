@@ -9,15 +9,6 @@ import (
 
 const partGoneCause = "a partition was detached, dropped, truncated or rewritten"
 
-// part is a partition of a table. PostgreSQL publishes only the changes that it has while it is
-// attached and logged.
-type part struct {
-	oid, file uint32
-	// isAttached is set if it was created as a table of its own.
-	isAttached bool
-	isUnlogged bool
-}
-
 // isAttachedSQL is true if no column of the partition c is as CREATE TABLE has left it. ATTACH
 // PARTITION updates all of them but the system's.
 const isAttachedSQL = `relispartition AND NOT EXISTS (SELECT FROM pg_attribute own JOIN pg_attribute first USING (attrelid)
@@ -26,8 +17,8 @@ const isAttachedSQL = `relispartition AND NOT EXISTS (SELECT FROM pg_attribute o
 // unloggedParts returns the OIDs of the partitions that have no events.
 func (l *listed) unloggedParts() (oids []uint32) {
 	for _, p := range l.parts {
-		if p.isUnlogged {
-			oids = append(oids, p.oid)
+		if !p.IsLogged {
+			oids = append(oids, p.OID)
 		}
 	}
 	slices.Sort(oids)
@@ -36,7 +27,7 @@ func (l *listed) unloggedParts() (oids []uint32) {
 
 // hasLogged reports whether one of these partitions is logged.
 func (l *listed) hasLogged(oids []uint32) bool {
-	return slices.ContainsFunc(l.parts, func(p part) bool { return !p.isUnlogged && slices.Contains(oids, p.oid) })
+	return slices.ContainsFunc(l.parts, func(p *catalogTable) bool { return p.IsLogged && slices.Contains(oids, p.OID) })
 }
 
 // arrivalSince looks at the partitions that have new files. cause is set if one was attached.
@@ -45,13 +36,13 @@ func (l *listed) hasLogged(oids []uint32) bool {
 // or TRUNCATE, which the catalog does not tell apart.
 func (l *listed) arrivalSince(old known) (cause string, isRewritten bool) {
 	for _, p := range l.parts {
-		if _, isKnown := slices.BinarySearch(old.Files, p.file); isKnown {
+		if _, isKnown := slices.BinarySearch(old.Files, p.File); isKnown {
 			continue
 		}
-		if p.isAttached && old.Links != l.links {
+		if p.IsAttached && old.Links != l.links {
 			cause = "a table was attached as a partition"
 		}
-		isRewritten = isRewritten || p.file != p.oid
+		isRewritten = isRewritten || p.File != p.OID
 	}
 	return cause, isRewritten
 }
@@ -70,7 +61,7 @@ func (s *tableState) compareParts(old known, t *listed) {
 		s.judge(t, core.RowsRemoved.Because(
 			"a partition was detached and attached again, and its changes meanwhile have no events"))
 	}
-	if cause == "" && isRewritten && !s.at.Layouts[t.oid].IsAltered {
+	if cause == "" && isRewritten && !s.at.Layouts[t.OID].IsAltered {
 		cause = "only if a rewritten partition was unlogged"
 	}
 	if cause != "" {

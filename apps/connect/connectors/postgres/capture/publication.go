@@ -145,10 +145,11 @@ func (d *database) readMembers(ctx context.Context, p *publication, all map[uint
 	}
 	members := map[uint32]*listed{}
 	var m listed
+	var oid uint32
 	var hasUpdates bool
-	into := []any{&m.oid, &m.membership, &m.publication, &hasUpdates, &m.rowFilter, &m.columns, &m.isLimited}
+	into := []any{&oid, &m.membership, &m.publication, &hasUpdates, &m.rowFilter, &m.columns, &m.isLimited}
 	err := d.each(ctx, query, []any{p.names()}, into, func() {
-		if l := all[m.oid]; l != nil {
+		if l := all[oid]; l != nil {
 			l.membership = m.membership
 			if p.isOurs && m.publication == p.twin() || !p.isOurs && !hasUpdates {
 				l.membership = -m.membership
@@ -157,7 +158,7 @@ func (d *database) readMembers(ctx context.Context, p *publication, all map[uint
 			l.isLimited = m.isLimited
 			l.rowFilter = m.rowFilter
 			l.columns = m.columns
-			members[m.oid] = l
+			members[oid] = l
 		}
 		m.columns = nil
 	})
@@ -172,11 +173,12 @@ func (d *database) list(ctx context.Context, p *publication, mayAlter bool, begu
 	if err != nil {
 		return nil, err
 	}
-	all, err := d.readTables(ctx, begun)
-	if err == nil {
-		err = d.readLabels(ctx, all)
-	}
+	catalog, err := d.readCatalog(ctx, p.name)
 	if err != nil {
+		return nil, err
+	}
+	all := d.listTables(catalog, d.version, begun)
+	if err := d.readLabels(ctx, all); err != nil {
 		return nil, err
 	}
 	members, err := d.readMembers(ctx, p, all)
@@ -186,7 +188,7 @@ func (d *database) list(ctx context.Context, p *publication, mayAlter bool, begu
 	chosen := d.choose(all)
 	var names [][2]string
 	for _, t := range chosen {
-		names = append(names, [2]string{t.schema, t.name})
+		names = append(names, [2]string{t.Schema, t.Name})
 	}
 	if err := d.checkTopics(names); err != nil {
 		return nil, err
@@ -201,16 +203,16 @@ func (d *database) list(ctx context.Context, p *publication, mayAlter bool, begu
 		all: all, captured: map[uint32]*listed{}}
 	if !d.manages(p) {
 		for _, t := range members {
-			if t.obstacle == "" && d.captures(t.schema, t.name) {
-				l.captured[t.oid] = t
+			if t.obstacle == "" && d.captures(t.Schema, t.Name) {
+				l.captured[t.OID] = t
 			}
 		}
 	}
 	for _, t := range chosen {
 		switch {
-		case l.captured[t.oid] != nil || l.captured[t.root] != nil:
-		case t.obstacle == "" && d.manages(p) && (members[t.oid] != nil || t.isOwned && !mayAlter):
-			l.captured[t.oid] = t
+		case l.captured[t.OID] != nil || l.captured[t.Root] != nil:
+		case t.obstacle == "" && d.manages(p) && (members[t.OID] != nil || t.IsOwned && !mayAlter):
+			l.captured[t.OID] = t
 		case d.manages(p):
 			t.obstacle = cmp.Or(t.obstacle, "only its owner can publish it")
 			l.uncaptured = append(l.uncaptured, t)
@@ -246,19 +248,19 @@ func (d *database) alterPublication(ctx context.Context, p *publication, all, me
 		if hasUpdates {
 			name = p.name
 		}
-		changes[t] += fmt.Sprintf("ALTER PUBLICATION %s %s TABLE ONLY %s;", quote(name), verb, quote(t.schema, t.name))
+		changes[t] += fmt.Sprintf("ALTER PUBLICATION %s %s TABLE ONLY %s;", quote(name), verb, t.quoted())
 	}
 	for _, t := range chosen {
-		wanted[t.oid] = t.obstacle == "" && (p.isOurs || t.hasIdentity && !t.isPartitioned && members[t.root] == nil)
+		wanted[t.OID] = t.obstacle == "" && (p.isOurs || t.isIdentified && t.storesRows() && members[t.Root] == nil)
 	}
 	for _, t := range members {
-		if p.isOurs && (!wanted[t.oid] || t.hasIdentity != (t.membership > 0)) {
+		if p.isOurs && (!wanted[t.OID] || t.isIdentified != (t.membership > 0)) {
 			alter(t, "DROP", t.membership > 0)
 		}
 	}
 	for _, t := range chosen {
-		if wanted[t.oid] && t.isOwned && (members[t.oid] == nil || changes[t] != "") {
-			alter(t, "ADD", t.hasIdentity)
+		if wanted[t.OID] && t.IsOwned && (members[t.OID] == nil || changes[t] != "") {
+			alter(t, "ADD", t.isIdentified)
 		}
 	}
 	if len(changes) == 0 {
@@ -267,10 +269,10 @@ func (d *database) alterPublication(ctx context.Context, p *publication, all, me
 	for t, statements := range changes {
 		switch err := d.exec(ctx, "SET LOCAL lock_timeout = '2s';"+statements); {
 		case err == nil:
-			t.isWhole = d.behavior.reportsGaps && d.isUnused(ctx, t.oid)
+			t.isWhole = d.behavior.reportsGaps && d.isUnused(ctx, t.OID)
 		case postgres.SQLState(err) != lockTimeout && postgres.SQLState(err) != undefinedTable:
 			return nil, fmt.Errorf("the publication of %s cannot be changed: %w", t, err)
-		case members[t.oid] == nil:
+		case members[t.OID] == nil:
 			t.obstacle = "it is locked, and will be tried again"
 		}
 	}

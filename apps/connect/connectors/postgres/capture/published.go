@@ -77,7 +77,7 @@ func (s *tableState) isInterrupted(t *listed, l *listing) bool {
 	if then.isRevised(t.publication, l.published) {
 		return true
 	}
-	old, now := then.Routes[t.oid], l.published.Routes[t.oid]
+	old, now := then.Routes[t.OID], l.published.Routes[t.OID]
 	return len(old) > 0 && len(now) > 0 && !slices.ContainsFunc(old, func(route uint32) bool { return slices.Contains(now, route) })
 }
 

@@ -64,9 +64,9 @@ func (p *position) compareLists(o *options, l *listing, hasRows func(uint32) boo
 	}
 	schemas, tables := storedFilter(old.Schemas), storedFilter(old.Tables)
 	for _, t := range sorted(l.all) {
-		wasListed := schemas.Allows(t.schema) && tables.Allows(t.String()) && !slices.Contains(earlier, t.oid)
-		if !wasListed && !hasRows(t.oid) && o.schemas.Allows(t.schema) && o.Tables.Allows(t.String()) {
-			p.Added = append(p.Added, t.oid)
+		wasListed := schemas.Allows(t.Schema) && tables.Allows(t.String()) && !slices.Contains(earlier, t.OID)
+		if !wasListed && !hasRows(t.OID) && o.schemas.Allows(t.Schema) && o.Tables.Allows(t.String()) {
+			p.Added = append(p.Added, t.OID)
 		}
 	}
 }

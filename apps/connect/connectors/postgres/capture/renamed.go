@@ -9,8 +9,8 @@ import (
 
 // isRenamed reports whether a table has been read under another name than it has now.
 func (s *tableState) isRenamed(t *listed) bool {
-	k, isKnown := s.at.Known[t.oid]
-	return isKnown && s.hasRows(t.oid) && k.Name != t.String()
+	k, isKnown := s.at.Known[t.OID]
+	return isKnown && s.hasRows(t.OID) && k.Name != t.String()
 }
 
 // takeNames gives the tables the names under which a snapshot reads them.
@@ -22,7 +22,7 @@ func (s *tableState) takeNames(l *listing) {
 			s.moveTopic(t)
 		}
 		if !s.hasRows(oid) {
-			s.at.Known[oid] = known{t.String(), t.fullKey, t.isDeferred, t.files, t.links}
+			s.at.Known[oid] = known{t.String(), t.fullKey(), t.isDeferred(), t.files, t.links}
 		}
 	}
 	s.remembered = nil
@@ -31,23 +31,23 @@ func (s *tableState) takeNames(l *listing) {
 // moveTopic sends a renamed table to the topic of its new name. With snapshot.after.gaps it is read
 // again. Its changes until then go there too, unless it has no key: the reading would repeat those.
 func (s *tableState) moveTopic(t *listed) {
-	k, l := s.at.Known[t.oid], s.at.Layouts[t.oid]
+	k, l := s.at.Known[t.OID], s.at.Layouts[t.OID]
 	s.warnStale(k.Name, withRepeats("renamed", t))
 	switch {
 	case s.readsOnce:
-		s.at.Former = withFormer(s.at.Former, formerTable{t.oid, k.Name}, s.compared)
+		s.at.Former = withFormer(s.at.Former, formerTable{t.OID, k.Name}, s.compared)
 		s.warnMissed(t.String(), "its earlier changes are in the topic of "+k.Name)
-	case !t.hasKey:
-		s.forget(t.oid)
+	case !t.hasKey():
+		s.forget(t.OID)
 		return
 	default:
 		l.IsAltered = true
 		l.IsPartial = true
-		s.setLayout(t.oid, l)
+		s.setLayout(t.OID, l)
 	}
 	k.Name = t.String()
 	s.at.Known = maps.Clone(s.at.Known)
-	s.at.Known[t.oid] = k
+	s.at.Known[t.OID] = k
 }
 
 // forget makes a table unread.
@@ -84,7 +84,7 @@ func (r *stream) followName(ctx context.Context, described *pglogrepl.RelationMe
 	if r.tables.isRenamed(now) {
 		r.tables.moveTopic(now)
 	}
-	described.Namespace = now.schema
-	described.RelationName = now.name
+	described.Namespace = now.Schema
+	described.RelationName = now.Name
 	return r.tables.hasRows(oid), nil
 }

@@ -1,23 +1,12 @@
 package capture
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/connectors/postgres"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
-
-// from returns the table's name for a statement.
-func (l *listed) from() string {
-	if l.isPartitioned {
-		return quote(l.schema, l.name)
-	}
-	return "ONLY " + quote(l.schema, l.name)
-}
 
 // lock keeps a table from being altered, and returns it with its size. A table that has been
 // rewritten since the snapshot began would look empty in it.
@@ -28,7 +17,7 @@ func (d *database) lock(ctx context.Context, l *listed, excluded exclusions, has
 		err = d.scan(ctx, `SELECT coalesce(bool_and(relfilenode = coalesce(pg_relation_filenode(oid), 0)) AND to_regclass($2)::oid = $1, false),
 				coalesce(sum(pg_table_size(oid)), 0)::int8
 			FROM pg_class WHERE oid = ANY ($1::oid || ARRAY(SELECT relid::oid FROM pg_partition_tree($1::oid)))`,
-			[]any{l.oid, quote(l.schema, l.name)}, &isSame, &bytes)
+			[]any{l.OID, l.quoted()}, &isSame, &bytes)
 	}
 	if postgres.SQLState(err) == undefinedTable || err == nil && !isSame {
 		err = errStale
@@ -36,41 +25,20 @@ func (d *database) lock(ctx context.Context, l *listed, excluded exclusions, has
 	if err != nil {
 		return nil, 0, err
 	}
-	columns, err := d.readColumns(ctx, l.oid, hasGenerated)
+	columns, err := d.readColumns(ctx, l.OID, hasGenerated)
 	if err != nil {
 		return nil, 0, err
 	}
 	isUnlisted := func(c column) bool { return l.columns != nil && !slices.Contains(l.columns, c.Name) }
 	hasList := slices.ContainsFunc(columns, func(c column) bool { return isUnlisted(c) && !c.isGenerated })
 	columns = slices.DeleteFunc(columns, func(c column) bool { return hasList && isUnlisted(c) })
-	t, err = d.newTable(ctx, l.oid, l.schema, l.name, columns, excluded)
+	t, err = d.newTable(ctx, l.OID, l.Schema, l.Name, columns, excluded)
 	return t, bytes, err
 }
 
-// selectRows returns the query for the rows after a border. It has a result for each column, and
-// then the hash.
-func selectRows(t *table, l *listed, b *border, isSorted bool) string {
-	var results []string
-	for i, c := range t.columns {
-		if slices.Contains(t.Fields, i) || slices.Contains(t.Key, i) || slices.Contains(b.Columns, c.Name) {
-			results = append(results, quote(c.Name))
-		} else {
-			results = append(results, "NULL")
-		}
-	}
-	if b.IsHashed && isSorted {
-		results = append(results, b.order())
-	}
-	query := fmt.Sprintf("SELECT %s FROM %s WHERE (%s)", strings.Join(results, ", "), l.from(), cmp.Or(l.rowFilter, "true"))
-	if columns, _ := b.find(t); b.Last != nil && b.IsHashed {
-		query += fmt.Sprintf(" AND %s >= $1", b.order())
-	} else if b.Last != nil {
-		query += fmt.Sprintf(" AND (%s) > (%s)", b.order(), castParameters(t, columns, 1))
-	}
-	if isSorted {
-		query += " ORDER BY " + b.order()
-	}
-	return query
+// query returns one for the rows that the publication has.
+func (l *listed) query(t *table, key []int) rowQuery {
+	return t.queryBy(l.catalogTable, key).where(l.rowFilter)
 }
 
 // continueBorder returns a copy of the position's border if it fits a table, or else a new one.
@@ -90,7 +58,7 @@ func (s *source) continueBorder(t *table, l *listed) *border {
 // beginTable locks a table for a snapshot, and returns it with its size.
 func (s *source) beginTable(ctx context.Context, n *snapshot, l *listed, progress string) (*table, int64, error) {
 	s.task.Report("snapshot", progress)
-	t, bytes, err := n.lock(ctx, l, s.at.Layouts[l.oid].Excluded, s.options.Bool("snapshot.generated.columns"))
+	t, bytes, err := n.lock(ctx, l, s.at.Layouts[l.OID].Excluded, s.options.Bool("snapshot.generated.columns"))
 	if err == nil {
 		s.tables.reportFindings(t)
 	}
@@ -108,10 +76,16 @@ func (s *source) readTable(ctx context.Context, n *snapshot, l *listed, progress
 	}
 	b := s.continueBorder(t, l)
 	isSorted := !b.IsHashed || b.Last != nil || bytes > smallBytes // otherwise it is in one batch
+	keyColumns, _ := b.find(t)
+	query := l.query(t, keyColumns)
+	if !b.IsHashed {
+		query = query.after(b.Last).sorted()
+	} else if isSorted {
+		query = query.byHash(b.hash(), b.Last)
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	rows := n.conn.PgConn().ExecParams(ctx, selectRows(t, l, b, isSorted), parameters(b.Last), nil, nil, nil)
-	keyColumns, _ := b.find(t)
+	rows := n.readRows(ctx, query)
 	row, source, skip := make([]cell, len(t.columns)), s.sender.newSource(t, &n.source), b.Ties
 	for count := 0; rows.NextRow(); count++ {
 		values := rows.Values()

@@ -46,7 +46,7 @@ func (s *tableState) rejectSignal(id, cause string) {
 // named returns the tables that a signal can name.
 func (l *listing) named() (all core.Captured[uint32]) {
 	for _, t := range sorted(l.captured) {
-		all = append(all, core.Named[uint32]{ID: t.oid, Name: t.String()})
+		all = append(all, core.Named[uint32]{ID: t.OID, Name: t.String()})
 	}
 	return all
 }

@@ -96,8 +96,8 @@ func (s *source) readSnapshot(ctx context.Context, n *snapshot) error {
 			return fmt.Errorf("%s cannot be read: %w", l, withRemedy(err))
 		}
 		s.at.ReadUpTo = nil
-		s.tables.setRead(l.oid, l.membership)
-		s.tables.endReading(l.oid)
+		s.tables.setRead(l.OID, l.membership)
+		s.tables.endReading(l.OID)
 	}
 	if err := s.readRequested(ctx, n); err != nil {
 		return err
@@ -113,7 +113,7 @@ func (s *source) readSnapshot(ctx context.Context, n *snapshot) error {
 // A table that gains a key is read again, since its updates were not published before.
 func continues(old membership, l *listed) bool {
 	isMoved := (old < 0) != (l.membership < 0)
-	return old == l.membership || old == 0 || l.membership == 0 || isMoved && (l.membership < 0 || !l.hasKey)
+	return old == l.membership || old == 0 || l.membership == 0 || isMoved && (l.membership < 0 || !l.hasKey())
 }
 
 // isComplete reports whether all changes of a table have been published since it was read.
@@ -154,9 +154,9 @@ func (s *tableState) unread(l *listing) (tables []*listed) {
 	s.at.Published = l.published
 	s.restartAltered(l)
 	for _, t := range s.options.snapshotOrder(l) {
-		if _, isRead := s.read[t.oid]; isRead && !s.at.Layouts[t.oid].IsReading {
-			s.setRead(t.oid, t.membership)
-		} else if s.at.ReadUpTo != nil && s.at.ReadUpTo.Table == t.oid {
+		if _, isRead := s.read[t.OID]; isRead && !s.at.Layouts[t.OID].IsReading {
+			s.setRead(t.OID, t.membership)
+		} else if s.at.ReadUpTo != nil && s.at.ReadUpTo.Table == t.OID {
 			tables = slices.Insert(tables, 0, t)
 		} else {
 			tables = append(tables, t)

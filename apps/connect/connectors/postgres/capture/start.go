@@ -67,7 +67,7 @@ func (s *source) prepare(ctx context.Context) (begin func() (*snapshot, error), 
 	countsAsRead := !isNew && s.at.Tables == nil
 	for _, t := range l.captured {
 		if countsAsRead || (isNew && !s.options.isSnapshotted(t)) {
-			s.tables.setRead(t.oid, t.membership)
+			s.tables.setRead(t.OID, t.membership)
 		}
 	}
 	s.tables.usePublication(l)

@@ -37,7 +37,7 @@ func (d *database) checkSync(ctx context.Context) error {
 		errs = append(errs, connect.Invalid("database.hostname", "commits could wait for the connector: "+
 			"run ALTER SYSTEM SET synchronous_standby_names with the names of the standbys instead of *"))
 	}
-	all, err := d.readCatalog(ctx)
+	all, err := d.readCatalog(ctx, d.syncPublication())
 	if err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (o *options) syncObstacle(t *catalogTable) string {
 		case !p.IsReadable && (p == t || p.needsPublishing()):
 			return fmt.Sprintf("the user cannot read it: run GRANT USAGE ON SCHEMA %s TO %s; GRANT SELECT ON %s TO %[2]s",
 				quote(p.Schema), user, p.quoted())
-		case p.storesRows() && !p.HasIdentityIndex && p.hasVirtualColumn():
+		case p.storesRows() && p.IdentityIndex == nil && p.hasVirtualColumn():
 			return fmt.Sprintf("with a virtual generated column, PostgreSQL publishes updates only by a key: "+
 				"give %s a primary key and REPLICA IDENTITY DEFAULT, make the column STORED"+orLeave, p)
 		}

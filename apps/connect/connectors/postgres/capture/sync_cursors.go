@@ -33,7 +33,7 @@ func (s *syncer) openCursor(ctx context.Context, f *followed, rows int64) error 
 		return errBusy
 	}
 	c := &heldCursor{name: fmt.Sprint("rows_", f.entry.OID)}
-	if err := s.db.exec(ctx, "DECLARE "+c.name+" NO SCROLL CURSOR WITH HOLD FOR "+f.selectFields()); err != nil {
+	if err := s.db.exec(ctx, "DECLARE "+c.name+" NO SCROLL CURSOR WITH HOLD FOR "+f.query().sql()); err != nil {
 		return err
 	}
 	s.cursors[f] = c

@@ -14,8 +14,8 @@ import (
 type syncFacts struct {
 	OID uint32 `json:"oid"`
 	// Columns keeps the name and type of each column that was dropped within the generation.
-	Columns []syncColumn `json:"columns"`
-	Key     syncKey      `json:"key,omitzero"`
+	Columns []catalogColumn `json:"columns"`
+	Key     syncKey         `json:"key,omitzero"`
 	// Parts has the table and its partitions.
 	Parts map[uint32]joinedPart `json:"parts"`
 	// Masks is a hash of what the masked values depend on.
@@ -110,7 +110,7 @@ func (f *syncFacts) continueParts(old syncFacts, end pglogrepl.LSN) string {
 	return ""
 }
 
-func (c *syncColumn) continueFrom(old syncColumn, end pglogrepl.LSN) core.Change {
+func (c *catalogColumn) continueFrom(old catalogColumn, end pglogrepl.LSN) core.Change {
 	c.Added = old.Added
 	c.Altered = old.Altered
 	if c.Version != old.Version {

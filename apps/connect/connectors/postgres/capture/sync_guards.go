@@ -62,14 +62,11 @@ func (p *position) leaveSync() position {
 
 // protectedColumns adds the columns that the settings match now to the earlier columns.
 func (o *options) protectedColumns(old exclusions, t *catalogTable) exclusions {
-	l := &listed{names: slices.Clone(t.Above)}
+	names := slices.Clone(t.Above)
 	for _, p := range t.tree() {
-		l.names = append(l.names, p.String())
+		names = append(names, p.String())
 	}
-	for _, c := range t.Columns {
-		l.attributes = append(l.attributes, attribute{Name: c.Name, Type: c.Type})
-	}
-	return o.nextExclusions(old, l)
+	return o.nextExclusions(old, names, t.Columns)
 }
 
 // updateGuards returns the guards by OID. It covers the tables outside the lists too, since a

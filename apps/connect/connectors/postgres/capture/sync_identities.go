@@ -121,7 +121,7 @@ func (l ledgers) keptWithoutTrigger(all []*catalogTable, wanted map[uint32]bool,
 
 // mayRefuseFull reports whether a publication can make a table with FULL refuse updates.
 func (t *catalogTable) mayRefuseFull(version int) bool {
-	isGenerated := func(c syncColumn) bool { return c.Generated != "" && !c.IsDropped }
+	isGenerated := func(c catalogColumn) bool { return c.Generated != "" && !c.IsDropped }
 	return t.HasColumnList || (version >= generatedVersion && slices.ContainsFunc(t.Columns, isGenerated))
 }
 
@@ -164,7 +164,7 @@ func (d *database) restoreIdentities(ctx context.Context) error {
 	if err != nil || l.own == nil {
 		return err
 	}
-	all, err := d.readCatalog(ctx)
+	all, err := d.readCatalog(ctx, d.syncPublication())
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -22,7 +21,7 @@ type lookupKeys map[string][]string
 // its likely size, since a few bytes of the stream can stand for megabytes.
 func (s *syncer) planLookup(f *followed, row []cell) {
 	const firstBytes = core.BatchBytes / 16
-	key := f.table.keyTexts(row)
+	key := keyTexts(f.table.Key, row)
 	joined := strings.Join(key, "\x00")
 	if s.lookups[f] == nil {
 		s.lookups[f] = lookupKeys{}
@@ -61,13 +60,8 @@ func (s *syncer) addRowsOf(ctx context.Context, f *followed, keys lookupKeys) er
 	t := f.table
 	source := s.sender.newSource(t, s.readingSource("false"))
 	for some := range slices.Chunk(slices.Collect(maps.Values(keys)), keysMax) {
-		var tuples []string
-		for i := range some {
-			tuples = append(tuples, castParameters(t, t.Key, 1+i*len(t.Key)))
-		}
-		query := fmt.Sprintf("%s WHERE (%s) IN (VALUES (%s))",
-			f.selectFields(), t.keyList(), strings.Join(tuples, "), ("))
-		rows, bytes, err := s.db.queryRows(ctx, query, slices.Concat(some...), math.MaxInt)
+		query := f.query().among(some...)
+		rows, bytes, err := s.db.queryRows(ctx, query.sql(), query.args, math.MaxInt)
 		if err := cmp.Or(err, t.checkTexts(rows)); err != nil {
 			return err
 		}

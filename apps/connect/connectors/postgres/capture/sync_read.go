@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/connectors/postgres"
@@ -120,30 +118,7 @@ func (s *syncer) beginGeneration(ctx context.Context, f *followed) error {
 	return nil
 }
 
-// selectFields returns a query with a result for each column.
-func (f *followed) selectFields() string {
-	results := slices.Repeat([]string{"NULL"}, len(f.table.columns))
-	for _, i := range f.table.Fields {
-		results[i] = quote(f.table.columns[i].Name)
-	}
-	return "SELECT " + strings.Join(results, ", ") + " FROM " + f.entry.from()
-}
-
-// keyList returns the columns of the key, each cast to its base type.
-func (t *table) keyList() string {
-	var names []string
-	for _, i := range t.Key {
-		names = append(names, quote(t.columns[i].Name)+t.columns[i].cast)
-	}
-	return strings.Join(names, ", ")
-}
-
-func (t *table) keyTexts(row []cell) (texts []string) {
-	for _, i := range t.Key {
-		texts = append(texts, strings.Clone(row[i].Text))
-	}
-	return texts
-}
+func (f *followed) query() rowQuery { return f.table.queryBy(f.entry, f.table.Key) }
 
 // queryRows discards the rows after some bytes.
 func (d *database) queryRows(ctx context.Context, query string, args []string, bytesMax int) (
@@ -170,20 +145,16 @@ func (d *database) queryRows(ctx context.Context, query string, args []string, b
 // queryChunk returns the rows after the border.
 func (s *syncer) queryChunk(ctx context.Context, f *followed) (rows [][]cell, isLast bool, err error) {
 	t, limit := f.table, cmp.Or(f.limit, chunkRowsFirst)
-	session, query, bytesMax := s.db, f.selectFields(), 2*chunkBytes
+	next := f.query().after(f.border.Last).first(limit)
+	session, query, bytesMax := s.db, next.sql(), 2*chunkBytes
 	if c := s.cursors[f]; c != nil {
 		query, bytesMax = fmt.Sprintf("FETCH %d FROM %s", limit, c.name), math.MaxInt
 		session, err = c.session(s.db)
 		if err != nil {
 			return nil, false, err
 		}
-	} else {
-		if f.border.Last != nil {
-			query += fmt.Sprintf(" WHERE (%s) > (%s)", t.keyList(), castParameters(t, t.Key, 1))
-		}
-		query += fmt.Sprintf(" ORDER BY %s FETCH FIRST %d ROWS WITH TIES", t.keyList(), limit)
 	}
-	rows, bytes, err := session.queryRows(ctx, query, f.border.Last, bytesMax)
+	rows, bytes, err := session.queryRows(ctx, query, next.args, bytesMax)
 	f.limit = min(16*limit, chunkRowsMax, chunkBytes/(bytes/(len(rows)+1)+1)+1)
 	return rows, len(rows) < limit && bytes < bytesMax, cmp.Or(err, t.checkTexts(rows))
 }
@@ -228,7 +199,7 @@ func (s *syncer) addChunk(ctx context.Context, f *followed) (err error) {
 		// The commit makes an idle server write its log past that place.
 		err = cmp.Or(err, s.db.exec(ctx, "SELECT txid_current()"))
 	} else {
-		f.border.Last = f.table.keyTexts(rows[len(rows)-1])
+		f.border.Last = keyTexts(f.table.Key, rows[len(rows)-1])
 	}
 	s.sync.Remember(f.SyncedTable, f.Facts, encodeState(f.border))
 	return err

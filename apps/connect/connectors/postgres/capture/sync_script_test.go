@@ -54,30 +54,30 @@ func newScript(t *testing.T) *script {
 func (s *script) create(name string) *catalogTable {
 	oid := uint32(firstUserOID + len(s.catalog))
 	t := &catalogTable{syncPart: syncPart{OID: oid, File: oid, Member: oid}, Schema: "public", Name: name, Kind: "r",
-		Identity: "d", HasIdentityIndex: true, IsLogged: true, IsOwned: true, IsReadable: true,
+		Identity: "d", IdentityIndex: &tableIndex{}, IsLogged: true, IsOwned: true, IsReadable: true,
 		Key:     syncKey{keyIndex{OID: 1, File: 1}, []int{1}, true, false},
-		Columns: []syncColumn{textColumn("id"), textColumn("a")}}
+		Columns: []catalogColumn{textColumn("id"), textColumn("a")}}
 	s.catalog = append(s.catalog, t)
 	return t
 }
 
-func textColumn(name string) syncColumn {
-	return syncColumn{Name: name, Type: pgtype.TextOID, Modifier: -1, Length: -1, Version: "1"}
+func textColumn(name string) catalogColumn {
+	return catalogColumn{Name: name, Type: pgtype.TextOID, Modifier: -1, Length: -1, Version: "1"}
 }
 
-func (s *script) addColumn(name string) *syncColumn {
+func (s *script) addColumn(name string) *catalogColumn {
 	s.t.Columns = append(s.t.Columns, textColumn(name))
 	return &s.t.Columns[len(s.t.Columns)-1]
 }
 
 // alter returns the column a with a new version.
-func (s *script) alter() *syncColumn {
+func (s *script) alter() *catalogColumn {
 	s.t.Columns[1].Version += "0"
 	return &s.t.Columns[1]
 }
 
 func (s *script) dropColumn(place int) {
-	s.t.Columns[place] = syncColumn{IsDropped: true, Length: -1, Version: "2"}
+	s.t.Columns[place] = catalogColumn{IsDropped: true, Length: -1, Version: "2"}
 }
 
 func (s *script) addPartition(name string) *catalogTable {
@@ -90,7 +90,7 @@ func (s *script) addPartition(name string) *catalogTable {
 
 func (s *script) dropKey() {
 	s.t.Key = syncKey{}
-	s.t.HasIdentityIndex = false
+	s.t.IdentityIndex = nil
 	s.t.Identity = "f"
 }
 

@@ -64,7 +64,7 @@ func columnScripts() map[string]scriptCase {
 		"uneven": {withPartition, func(s *script) {
 			s.addPartition("q")
 			for _, p := range s.catalog {
-				p.Columns = append(p.Columns, syncColumn{Name: "b", Missing: "{" + p.Name + "}"})
+				p.Columns = append(p.Columns, catalogColumn{Name: "b", Missing: "{" + p.Name + "}"})
 			}
 		}, "waiting: b was added with values"},
 	}

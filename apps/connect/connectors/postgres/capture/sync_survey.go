@@ -19,7 +19,7 @@ func (s *syncer) survey(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	all, err := s.db.readCatalog(ctx)
+	all, err := s.db.readCatalog(ctx, s.options.syncPublication())
 	if err != nil {
 		return err
 	}

@@ -129,7 +129,7 @@ func describeUnprotected(obstacle string, chosen []*catalogTable, version int) s
 	var keyed, whole, risks []string
 	for _, t := range chosen {
 		stores := slices.DeleteFunc(t.tree(), func(p *catalogTable) bool { return !p.storesRows() })
-		if slices.ContainsFunc(stores, func(p *catalogTable) bool { return p.HasIdentityIndex }) {
+		if slices.ContainsFunc(stores, func(p *catalogTable) bool { return p.IdentityIndex != nil }) {
 			keyed = append(keyed, t.String())
 		} else if version >= generatedVersion {
 			whole = append(whole, t.String())

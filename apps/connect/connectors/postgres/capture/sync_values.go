@@ -52,7 +52,7 @@ func (t *table) checkTexts(rows [][]cell) error {
 		}
 		place := "a row"
 		if t.Key != nil {
-			place = fmt.Sprintf("the row %q", text.Clip(strings.Join(t.keyTexts(row), ", "), 100))
+			place = fmt.Sprintf("the row %q", text.Clip(strings.Join(keyTexts(t.Key, row), ", "), 100))
 		}
 		return tablesync.Refuse("%s is not UTF-8 in %s"+badTextRemedy, t.columns[i].Name, place)
 	}

@@ -51,7 +51,7 @@ func (w *catalogWatch) look(ctx context.Context, d *database) (isActive, hasRead
 		return w.commits != before.commits, false, nil
 	}
 	began = time.Now()
-	w.known, err = d.readCatalog(ctx)
+	w.known, err = d.readCatalog(ctx, d.syncPublication())
 	w.readCommits = w.commits
 	w.readAt = time.Now()
 	w.readTook = w.readAt.Sub(began)

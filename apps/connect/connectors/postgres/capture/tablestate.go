@@ -53,6 +53,6 @@ func (s *tableState) isCurrent(l *listing) bool {
 	s.admit(s.compared)
 	return !s.at.IsSnapshot && !s.rereadsAll && len(s.at.Requests.Blocking) == 0 &&
 		maps.EqualFunc(s.read, l.captured, func(m membership, t *listed) bool {
-			return m == t.membership && !s.isRenamed(t) && !s.isInterrupted(t, l) && !s.at.Layouts[t.oid].IsAltered
+			return m == t.membership && !s.isRenamed(t) && !s.isInterrupted(t, l) && !s.at.Layouts[t.OID].IsAltered
 		})
 }

@@ -104,8 +104,8 @@ func (s *source) keepWaitingChanges(l *listing) {
 	case s.tables.publication.isOurs:
 		s.at.OnlyDeletes = true
 		for _, t := range l.captured {
-			if t.hasKey {
-				s.tables.setRead(t.oid, t.membership)
+			if t.hasKey() {
+				s.tables.setRead(t.OID, t.membership)
 			}
 		}
 	default:
@@ -122,7 +122,7 @@ func (s *source) streamBeforeSnapshot(l *listing) {
 	for oid, t := range l.captured {
 		switch next := s.at.Layouts[oid]; {
 		case !s.options.isSnapshotted(t):
-		case t.hasKey:
+		case t.hasKey():
 			next.IsReading = true
 			next.IsPartial = true
 			s.at.Layouts[oid] = next

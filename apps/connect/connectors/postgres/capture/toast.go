@@ -1,13 +1,11 @@
 package capture
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/connectors/postgres"
@@ -31,12 +29,7 @@ func (r *stream) reselect(ctx context.Context, t *table, row []cell) ([]cell, er
 	if !t.lacksValues(row) || r.options.Text("reselect.unavailable.values") == "false" {
 		return nil, nil
 	}
-	readable := slices.DeleteFunc(slices.Clone(t.Fields), func(i int) bool { return t.columns[i].cast == "" })
-	var results []string
-	for _, i := range readable {
-		results = append(results, quote(t.columns[i].Name))
-	}
-	values, err := r.lookUp(ctx, t, t.ownKey(), row, strings.Join(results, ", "))
+	values, err := r.lookUp(ctx, t, t.ownKey(), row)
 	switch {
 	case postgres.SQLState(err) == noPrivilege:
 		err = fmt.Errorf("grant SELECT, and BYPASSRLS under row-level security; or accept placeholders with reselect.unavailable.values=false: %w", err)
@@ -50,8 +43,10 @@ func (r *stream) reselect(ctx context.Context, t *table, row []cell) ([]cell, er
 		return nil, nil
 	}
 	present := slices.Clone(row)
-	for n, i := range readable {
-		r.events.CopyRow(present[i:i+1], values[n:])
+	for _, i := range t.Fields {
+		if t.columns[i].cast != "" {
+			r.events.CopyRow(present[i:i+1], values[i:])
+		}
 	}
 	return present, nil
 }
@@ -126,23 +121,17 @@ func (t *table) lacksValues(row []cell) bool {
 	return slices.ContainsFunc(t.Fields, func(i int) bool { return row[i].Kind == core.UnchangedCell })
 }
 
-// lookUp returns some results of the row that has a key now, or nil.
-func (r *stream) lookUp(ctx context.Context, t *table, key []int, row []cell, results string) ([][]byte, error) {
-	current := r.tables.listing.Load().all[t.oid]
-	isMissing := func(i int) bool { return t.columns[i].cast == "" || row[i].Kind != core.TextCell }
-	if key == nil || current == nil || slices.ContainsFunc(key, isMissing) {
+// lookUp returns the row that has a key now, or nil.
+func (r *stream) lookUp(ctx context.Context, t *table, key []int, row []cell) ([][]byte, error) {
+	current, texts := r.tables.listing.Load().all[t.oid], keyTexts(key, row)
+	if texts == nil || current == nil || slices.ContainsFunc(key, func(i int) bool { return t.columns[i].cast == "" }) {
 		return nil, nil
-	}
-	var names, values []string
-	for _, i := range key {
-		names = append(names, quote(t.columns[i].Name))
-		values = append(values, row[i].Text)
 	}
 	if err := r.db.awaitVisible(ctx, r.transaction); err != nil {
 		return nil, err
 	}
-	return r.db.texts(ctx, fmt.Sprintf("SELECT %s FROM %s WHERE (%s) = (%s) AND (%s) LIMIT 1", results, current.from(),
-		strings.Join(names, ", "), castParameters(t, key, 1), cmp.Or(current.rowFilter, "true")), values)
+	query := current.query(t, key).among(texts)
+	return r.db.texts(ctx, query.sql(), query.args)
 }
 
 // awaitVisible waits until other sessions see a transaction. Its commit is in the log before

@@ -19,7 +19,7 @@ func listTopics(ctx context.Context, t *connect.Task) (topics []string, err erro
 		}
 		topics = append(d.OtherTopics(), d.Prefix+".message")
 		for _, table := range l.captured {
-			topics = append(topics, d.TopicName(d.Prefix, table.schema, table.name))
+			topics = append(topics, d.TopicName(d.Prefix, table.Schema, table.Name))
 		}
 		return nil
 	})

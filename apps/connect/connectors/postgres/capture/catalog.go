@@ -5,33 +5,44 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/jackc/pglogrepl"
 
 	"github.com/troupe-broker/troupe/apps/connect/connectors/postgres"
-	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 	"github.com/troupe-broker/troupe/apps/connect/tables/tablesync"
 )
 
-// catalogTable is a table or partition as one statement has seen it.
+// catalogTable is a table or partition as one statement has seen it. It never changes. Ordinary
+// capture derives a [listed] from it, and a sync its [syncFacts].
 type catalogTable struct {
 	syncPart
 	Schema, Name string
 	// Kind and Identity are relkind and relreplident.
 	Kind, Identity string
-	// HasIdentityIndex is set if an index serves as the replica identity.
-	HasIdentityIndex bool
+	// Primary is the primary key, and IdentityIndex the index that serves as the replica identity.
+	// Either can be nil.
+	Primary, IdentityIndex *tableIndex
 	// Identifiers has the indexes that could serve so.
 	Identifiers []identifier
 	// Parent is the table of which it is a partition, or 0.
 	Parent uint32
+	// Root is the top of the partitioned table that it is, or is a part of; otherwise 0.
+	Root uint32
+	// IsAttached is set for a partition that was created as a table of its own.
+	IsAttached bool
 	// Above names the tables that it inherits from.
 	Above   []string
-	Columns []syncColumn
-	Key     syncKey
+	Columns []catalogColumn
+	// Defaulted has the numbers of the columns with a default.
+	Defaulted []int
+	// Filled numbers the columns for which ADD COLUMN has given the rows a value without a rewrite.
+	Filled []int
+	// Key is read only for a sync.
+	Key syncKey
 
 	IsLogged, IsOwned, IsReadable, HidesRows bool
+	// IsPartlyReadable is set if the user can read at least one column.
+	IsPartlyReadable bool
 	// IsLimited is set if the publication has a row filter or a column list for it.
 	IsLimited bool
 	// HasColumnList is set if its identity is FULL, and any publication has a column list for it.
@@ -40,9 +51,22 @@ type catalogTable struct {
 	HasHeirs bool
 
 	// text has all of the above, for comparisons.
-	text       string
+	text string
+	// source is the publication that Member and IsLimited refer to.
+	source     string
 	partitions []*catalogTable
 }
+
+// tableIndex is a unique index.
+type tableIndex struct {
+	keyIndex
+	// Columns has the numbers of its key columns in their order, and Covered also those of INCLUDE.
+	Columns, Covered []int
+	IsDeferred       bool
+}
+
+// has reports whether a column is among the key columns. The index can be nil.
+func (i *tableIndex) has(number int) bool { return i != nil && slices.Contains(i.Columns, number) }
 
 // identifier is a unique index without nulls that is checked at once.
 type identifier struct {
@@ -71,8 +95,9 @@ type syncKey struct {
 	IsDeferred bool  `json:"deferred,omitempty"`
 }
 
-// syncColumn is a row of pg_attribute. Dropped columns keep their places.
-type syncColumn struct {
+// catalogColumn is a row of pg_attribute. Dropped columns keep their places. Only a sync reads
+// Cast, Missing, Labels and Fields, which cost the server more than all the rest.
+type catalogColumn struct {
 	Name     string `json:"name,omitempty"`
 	Type     uint32 `json:"type,omitempty"`
 	Modifier int32  `json:"modifier"`
@@ -99,7 +124,7 @@ type syncColumn struct {
 
 // innerTypesSQL describes the types within the type of the column a. A multirange depends on its
 // range, as an array does on its item, a domain on its base and a range on its subtype.
-const innerTypesSQL = `WITH RECURSIVE within(kind) AS (SELECT a.atttypid WHERE a.atttypid >= 16384
+const innerTypesSQL = `WITH RECURSIVE within(kind) AS (SELECT a.atttypid WHERE $2 AND a.atttypid >= 16384
 		UNION SELECT part FROM within, LATERAL (
 			SELECT refobjid FROM pg_depend WHERE classid = 'pg_type'::regclass AND objid = kind AND refclassid = classid
 			UNION ALL SELECT f.atttypid FROM pg_type t JOIN pg_attribute f ON f.attrelid = typrelid WHERE t.oid = kind
@@ -129,11 +154,18 @@ const identifiersSQL = `SELECT json_agg(json_build_object('oid', indexrelid::int
 		'name', (SELECT relname FROM pg_class WHERE oid = indexrelid)) ORDER BY indexrelid)
 	` + uniqueIndexSQL + ` AND indimmediate`
 
+// keyIndexSQL has the members of a [keyIndex] for a row of pg_index.
+const keyIndexSQL = `'file', (SELECT relfilenode::int8 FROM pg_class WHERE oid = indexrelid),
+	'oid', coalesce((SELECT min(oid) FROM pg_constraint
+		WHERE conrelid = c.oid AND conindid = indexrelid AND contype IN ('p', 'u')), indexrelid)::int8`
+
+// tableIndexSQL selects a [tableIndex] from pg_index.
+const tableIndexSQL = `SELECT json_build_object('columns', (indkey::int2[])[:indnkeyatts - 1],
+	'covered', indkey::int2[], 'isDeferred', NOT indimmediate, ` + keyIndexSQL + `) `
+
 // syncKeySQL returns the key of the table c. Chunks need operators that agree with ORDER BY.
 const syncKeySQL = `SELECT json_build_object('columns', numbers, 'primary', indisprimary, 'deferred', NOT indimmediate,
-		'file', (SELECT relfilenode::int8 FROM pg_class WHERE oid = indexrelid),
-		'oid', coalesce((SELECT min(oid) FROM pg_constraint
-			WHERE conrelid = c.oid AND conindid = indexrelid AND contype IN ('p', 'u')), indexrelid)::int8)
+		` + keyIndexSQL + `)
 	` + uniqueIndexSQL + ` AND indnkeyatts = (SELECT count(*) FROM pg_attribute
 			WHERE attrelid = c.oid AND attnum = ANY (numbers) AND attgenerated = '')
 		AND (SELECT bool_and(opcdefault AND pg_opclass_is_visible(oid)) FROM pg_opclass WHERE oid = ANY (indclass::oid[]))
@@ -144,21 +176,28 @@ const syncKeySQL = `SELECT json_build_object('columns', numbers, 'primary', indi
 const columnListSQL = `SELECT FROM pg_publication_rel r WHERE to_jsonb(r) ->> 'prattrs' IS NOT NULL
 	AND r.prrelid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid)))`
 
-// catalogSQL takes no lock on any table. $1 is the publication.
+// catalogSQL takes no lock on any table. $1 is the publication, and $2 is true for a sync.
 const catalogSQL = `SELECT json_strip_nulls(json_build_object('oid', c.oid::int8, 'file', relfilenode::int8,
 		'link', h.xmin::text, 'member', m.oid::int8, 'schema', nspname, 'name', relname, 'kind', relkind,
 		'identity', relreplident, 'parent', h.inhparent::int8, 'above', ` + ancestorsSQL + `,
-		'hasIdentityIndex', EXISTS (SELECT ` + identityIndexSQL + `), 'identifiers', (` + identifiersSQL + `),
+		'root', CASE WHEN relispartition OR relkind = 'p' THEN pg_partition_root(c.oid)::oid::int8 END,
+		'isAttached', ` + isAttachedSQL + `, 'identifiers', (` + identifiersSQL + `),
+		'primary', (` + tableIndexSQL + `FROM pg_index WHERE indrelid = c.oid AND indisprimary),
+		'identityIndex', (` + tableIndexSQL + identityIndexSQL + `),
+		'defaulted', ARRAY(SELECT attnum FROM pg_attribute WHERE attrelid = c.oid AND atthasdef ORDER BY 1),
+		'filled', ARRAY(SELECT attnum FROM pg_attribute WHERE attrelid = c.oid AND atthasmissing ORDER BY 1),
+		'isPartlyReadable', has_any_column_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'),
 		'isLogged', relpersistence = 'p', 'isOwned', pg_has_role(relowner, 'USAGE'),
 		'isReadable', has_table_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'),
 		'hidesRows', row_security_active(c.oid), 'isLimited', jsonb_strip_nulls(to_jsonb(m)) ?| '{prqual,prattrs}',
 		'hasColumnList', relreplident = 'f' AND EXISTS (` + columnListSQL + `),
 		'hasHeirs', relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid),
-		'key', (` + syncKeySQL + `),
+		'key', CASE WHEN $2 THEN (` + syncKeySQL + `) END,
 		'columns', (SELECT json_agg(json_build_object('name', CASE WHEN NOT attisdropped THEN attname END,
-				'type', atttypid::int8, 'modifier', atttypmod, 'length', attlen, 'cast', (` + baseTypeSQL + `),
+				'type', atttypid::int8, 'modifier', atttypmod, 'length', attlen,
+				'cast', CASE WHEN $2 THEN (` + baseTypeSQL + `) END,
 				'version', a.xmin::text, 'generated', attgenerated, 'dropped', attisdropped,
-				'missing', CASE WHEN atthasmissing AND NOT attisdropped THEN attmissingval::text END,
+				'missing', CASE WHEN $2 AND atthasmissing AND NOT attisdropped THEN attmissingval::text END,
 				'labels', labels, 'fields', fields) ORDER BY attnum)
 			FROM pg_attribute a, LATERAL (` + innerTypesSQL + `) types WHERE attrelid = c.oid AND attnum > 0)))::text
 	FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
@@ -167,22 +206,24 @@ const catalogSQL = `SELECT json_strip_nulls(json_build_object('oid', c.oid::int8
 	WHERE (relkind IN ('r', 'p') OR relkind = 'f' AND relispartition) AND c.oid >= 16384 AND relpersistence <> 't'
 		AND nspname <> 'information_schema' AND relname <> 'spatial_ref_sys'`
 
-// readCatalog returns all tables in the order of their OIDs.
-func (d *database) readCatalog(ctx context.Context) ([]*catalogTable, error) {
-	return d.queryCatalog(ctx, catalogSQL+" ORDER BY c.oid", d.syncPublication())
+// readCatalog returns all tables in the order of their OIDs, with their entries in a publication.
+func (d *database) readCatalog(ctx context.Context, publication string) ([]*catalogTable, error) {
+	return d.queryCatalog(ctx, catalogSQL+" ORDER BY c.oid", publication)
 }
 
 // isUnchanged reports whether the catalog still has a table and its partitions as they were.
 func (d *database) isUnchanged(ctx context.Context, t *catalogTable) (bool, error) {
-	all, err := d.queryCatalog(ctx, catalogSQL+` AND c.oid = ANY (ARRAY(WITH RECURSIVE down(below) AS (SELECT $2::oid
+	all, err := d.queryCatalog(ctx, catalogSQL+` AND c.oid = ANY (ARRAY(WITH RECURSIVE down(below) AS (SELECT $3::oid
 		UNION SELECT inhrelid FROM down JOIN pg_inherits ON inhparent = below) TABLE down)) ORDER BY c.oid`,
-		d.syncPublication(), t.OID)
+		t.source, t.OID)
 	return slices.ContainsFunc(all, t.equals), err
 }
 
-func (d *database) queryCatalog(ctx context.Context, query string, args ...any) (all []*catalogTable, err error) {
+func (d *database) queryCatalog(ctx context.Context, query, publication string, args ...any) (
+	all []*catalogTable, err error) {
 	var text string
-	err = d.each(ctx, query, args, []any{&text}, func() { all = append(all, &catalogTable{text: text}) })
+	err = d.each(ctx, query, append([]any{publication, tablesync.IsOn(d.Config)}, args...), []any{&text},
+		func() { all = append(all, &catalogTable{text: text, source: publication}) })
 	if err != nil {
 		return nil, fmt.Errorf("the tables cannot be listed: %w", err)
 	}
@@ -240,74 +281,13 @@ func (t *catalogTable) tree() []*catalogTable {
 	return all
 }
 
-// needsPublishing reports whether the stream lacks the table's own changes, or parts of them.
-func (t *catalogTable) needsPublishing() bool {
-	return t.storesRows() && (t.Member == 0 || t.IsLimited || !t.hasIdentity())
-}
-
 // hasIdentity reports whether the table has the replica identity that a published update needs.
-func (t *catalogTable) hasIdentity() bool { return t.HasIdentityIndex || t.Identity == "f" }
-
-// refusesWrites reports whether the sync's publication makes the table's updates and deletes fail.
-func (t *catalogTable) refusesWrites() bool {
-	return t.Member != 0 && !t.HasIdentityIndex && (t.Identity != "f" || t.hasVirtualColumn())
-}
+func (t *catalogTable) hasIdentity() bool { return t.IdentityIndex != nil || t.Identity == "f" }
 
 func (t *catalogTable) hasVirtualColumn() bool {
-	return slices.ContainsFunc(t.Columns, func(c syncColumn) bool { return c.Generated == "v" && !c.IsDropped })
+	return slices.ContainsFunc(t.Columns, func(c catalogColumn) bool { return c.Generated == "v" && !c.IsDropped })
 }
 
-// fill returns the cell of a column in the rows that are older than the column. Partitions can
-// disagree on it.
-func (t *catalogTable) fill(name string) (_ cell, isUniform bool) {
-	var arrays []string
-	for _, p := range t.tree() {
-		if i := columnNamed(p.Columns, name); i >= 0 && p.storesRows() {
-			arrays = append(arrays, p.Columns[i].Missing)
-		}
-	}
-	arrays = slices.Compact(arrays)
-	if len(arrays) != 1 || arrays[0] == "" {
-		return nullCell, len(arrays) <= 1
-	}
-	item, _, _ := cutItem(strings.TrimPrefix(arrays[0], "{"), "}")
-	return textCell(item), true
-}
-
-func columnNamed(columns []syncColumn, name string) int {
-	return slices.IndexFunc(columns, func(c syncColumn) bool { return c.Name == name })
-}
-
-// describeInherited names the tables whose readers see rows that their copies lack, or returns "".
-func describeInherited(chosen []*catalogTable) string {
-	var parents []string
-	for _, t := range chosen {
-		if t.HasHeirs {
-			parents = append(parents, t.String())
-		}
-	}
-	return core.Abridge(parents, ": the copy lacks the rows of the tables that inherit from it, "+
-		"so sync those too, and query their copies with UNION ALL")
-}
-
-// chooseSynced returns the tables that the lists allow, except those without columns. A partition
-// counts as a table only if table.include.list has it without the tables above it.
-func (o *options) chooseSynced(all []*catalogTable) (chosen []*catalogTable) {
-	var choose func(*catalogTable)
-	choose = func(t *catalogTable) {
-		hasColumn := slices.ContainsFunc(t.Columns, func(c syncColumn) bool { return !c.IsDropped })
-		if hasColumn && o.captures(t.Schema, t.Name) && !tablesync.IsOwn(t.Name) {
-			chosen = append(chosen, t)
-		} else if o.Tables.Include != nil && !o.Tables.Exclude.Match(t.String()) {
-			for _, p := range t.partitions {
-				choose(p)
-			}
-		}
-	}
-	for _, t := range all {
-		if t.Parent == 0 {
-			choose(t)
-		}
-	}
-	return chosen
+func columnNamed(columns []catalogColumn, name string) int {
+	return slices.IndexFunc(columns, func(c catalogColumn) bool { return c.Name == name })
 }
