@@ -14,8 +14,7 @@ import (
 // floorKeepers are the only files that may compare a feature level with the floor or a lower one:
 // they refuse what is below it, or migrate it.
 var floorKeepers = regexp.MustCompile(`^(actors/controller/floor/.*|actors/controller/metadata/migrations\.go|` +
-	`actors/message/setting/edition\.go|internal/client/level/level\.go|sim/.*|` +
-	`apps/connect/worker/plan/edition\.go)$`)
+	`actors/message/setting/edition\.go|internal/client/level/level\.go|sim/.*)$`)
 
 // levelNames matches the names of variables, fields and methods with a feature level.
 var levelNames = regexp.MustCompile(`^(Level|RecordedLevel|FeatureLevel|clusterLevel)$`)

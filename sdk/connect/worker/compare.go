@@ -1,10 +1,6 @@
 package worker
 
-import (
-	"slices"
-
-	"github.com/troupe-broker/troupe/apps/connect/worker/plan"
-)
+import "slices"
 
 // Compare returns the names of the settings that [Worker.Put] would change, in order. It compares
 // secrets too, so offer it only to users who may change connectors.
@@ -17,8 +13,8 @@ func (w *Worker) Compare(name string, settings map[string]string) ([]string, err
 	if err != nil {
 		return nil, err
 	}
-	stored, changed := plan.Unmarked(c.Settings), []string{}
-	for setting, value := range plan.Unmarked(next) {
+	stored, changed := w.env.Catalog.Rewrite(c.Settings), []string{}
+	for setting, value := range w.env.Catalog.Rewrite(next) {
 		if was, found := stored[setting]; !found || was != value {
 			changed = append(changed, setting)
 		}

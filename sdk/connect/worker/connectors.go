@@ -72,7 +72,8 @@ func (w *Worker) Info(name string) (Info, error) {
 }
 
 func (w *Worker) info(name string, c state.Connector) Info {
-	info := Info{Name: name, Type: typeOf(w.env.Catalog, c), Settings: w.env.Catalog.Hide(c.Settings), Tasks: c.Tasks}
+	catalog := w.env.Catalog
+	info := Info{Name: name, Type: typeOf(catalog, c), Settings: catalog.Hide(catalog.Rewrite(c.Settings)), Tasks: c.Tasks}
 	if c.Target == Stopped {
 		info.Tasks = 0
 	}
@@ -119,7 +120,7 @@ func (w *Worker) Patch(ctx context.Context, name string, changes map[string]*str
 			return state.Connector{}, notFound(name)
 		}
 		next := *current
-		next.Settings = maps.Clone(current.Settings)
+		next.Settings = w.env.Catalog.Rewrite(current.Settings)
 		for setting, value := range changes {
 			delete(next.Settings, setting)
 			if value != nil {
@@ -137,6 +138,10 @@ var errOvertaken = errors.New("the connector has changed meanwhile")
 // store checks the settings that edit returns, and writes them. The check can take seconds, so it
 // precedes the change, which would hold up all others.
 func (w *Worker) store(ctx context.Context, name string, edit func(*state.Connector) (state.Connector, error)) (Info, bool, error) {
+	if w.member.AwaitsOlder() {
+		return Info{}, false, fmt.Errorf("%w: workers of an older release still run the group's connectors, and could "+
+			"misread these settings: finish the upgrade first", ErrRefused)
+	}
 	for {
 		row, exists, err := w.newest(ctx, name)
 		if err != nil {
@@ -160,8 +165,8 @@ func (w *Worker) store(ctx context.Context, name string, edit func(*state.Connec
 			}
 			return change, nil
 		})
-		if err == nil && !exists {
-			syncBriefly(ctx, w.env.Offsets) // Behavior and the next change need the new defaults
+		if err == nil && len(change.Records) > 0 {
+			syncBriefly(ctx, w.env.Offsets) // Behavior and the next change need the format
 		}
 		if !errors.Is(err, errOvertaken) {
 			return w.info(name, next), !exists, err
@@ -175,32 +180,33 @@ func (w *Worker) complete(ctx context.Context, name string, c *state.Connector, 
 	if given, isNamed := c.Settings["name"]; isNamed && given != name {
 		return change, Problems{{Setting: "name", Message: fmt.Sprintf("it is %.200q, but the request is for %.200q", given, name)}}
 	}
-	var defaults plan.Defaults
-	c.Settings, defaults, err = w.prepare(ctx, named(name, c.Settings), stored)
+	settings, format, err := w.prepare(ctx, named(name, c.Settings), stored)
+	if err == nil && stored == nil {
+		err = keepChosenEdition(ctx, w.env.Offsets, settings, format)
+	}
 	if err != nil {
 		return change, err
 	}
-	p, err := task.Check(ctx, w.env, defaults.Apply(c.Settings))
+	p, err := task.Check(ctx, w.env, settings, format)
 	if err != nil {
 		return change, err
 	}
+	c.Settings = plan.Mark(settings, format)
 	c.Tasks = p.Tasks
 	change.Row = c
-	if defaults.IsAfter03() && stored == nil {
-		change.Records = defaults.Records(w.env.Offsets, name)
-	}
-	return change, nil
+	change.Records, err = formatRecords(ctx, w.env, name, format)
+	return change, err
 }
 
-// prepare is [withDefaults] for settings that can have hidden secrets.
+// prepare returns settings with the secrets that they hide, and the format of their name.
 func (w *Worker) prepare(ctx context.Context, settings, stored map[string]string) (
-	_ map[string]string, _ plan.Defaults, err error,
+	_ map[string]string, format state.Format, err error,
 ) {
 	settings, err = w.env.Catalog.Unhide(settings, stored)
-	if err != nil {
-		return nil, plan.Defaults{}, err
+	if err == nil {
+		format, err = formatOf(ctx, w.env, settings, stored)
 	}
-	return withDefaults(ctx, w.env, settings, stored)
+	return settings, format, err
 }
 
 func named(name string, settings map[string]string) map[string]string {

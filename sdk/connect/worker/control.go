@@ -88,13 +88,12 @@ func (w *Worker) Delete(ctx context.Context, name string) error {
 	if err := w.SetState(ctx, name, Stopped); err != nil {
 		return err
 	}
-	var change state.Change
-	err := w.edit(ctx, name, func(ctx context.Context, c *state.Connector) (_ state.Change, err error) {
-		change.Records, err = keptEdition(ctx, w.env, name, c)
+	err := w.edit(ctx, name, func(ctx context.Context, c *state.Connector) (change state.Change, err error) {
+		change.Records, err = w.env.MigrationRecords(ctx, c.Settings)
 		return change, err
 	})
-	if err == nil && len(change.Records) > 0 {
-		w.awaitKeptEdition(ctx)
+	if err == nil {
+		w.awaitDeletedFormat(ctx, name)
 	}
 	return err
 }
@@ -114,13 +113,16 @@ func (w *Worker) Purge(ctx context.Context, name string) error {
 		return resetOffsets(ctx, w.env, name, c)
 	})
 	if err == nil {
-		w.awaitKeptEdition(ctx)
+		w.awaitDeletedFormat(ctx, name)
 	}
 	return err
 }
 
 // remove calls a connector's Remove.
 func remove(ctx context.Context, env *task.Environment, settings map[string]string) error {
+	if err := env.AwaitFormat(ctx, settings["name"]); err != nil {
+		return err
+	}
 	p, err := env.Plan(settings)
 	if err != nil || p.Connector.Remove == nil {
 		return err

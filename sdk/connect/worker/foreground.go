@@ -65,7 +65,7 @@ func Run(ctx context.Context, o Options, connectors ...map[string]string) (*Fore
 	return f, nil
 }
 
-// addAll checks the connectors. If all are valid, it stores the defaults that are missing.
+// addAll checks the connectors. If all are valid, it stores the formats that are missing.
 func (f *Foreground) addAll(ctx context.Context, connectors []map[string]string) error {
 	if err := f.endKilledTasks(ctx, connectors); err != nil {
 		return err
@@ -73,24 +73,29 @@ func (f *Foreground) addAll(ctx context.Context, connectors []map[string]string)
 	var errs []error
 	added := map[string][]*kgo.Record{}
 	for _, given := range connectors {
-		given, isUnnamed := cutUnnamedMark(given)
-		name := given["name"]
-		settings, defaults, err := withDefaults(ctx, f.env, given, nil)
+		settings, isUnnamed := cutUnnamedMark(given)
+		name := settings["name"]
+		format, err := formatOf(ctx, f.env, settings, nil)
+		if err == nil {
+			err = keepChosenEdition(ctx, f.env.Offsets, settings, format)
+		}
 		if err != nil {
 			return err
 		}
 		if isUnnamed {
-			added[name], err = f.followUnnamed(ctx, given, connectors)
+			added[name], err = f.followUnnamed(ctx, settings, connectors)
 		}
 		if err == nil {
-			err = f.add(ctx, settings, defaults)
+			err = f.add(ctx, settings, format)
 		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("connector %.200s:\n%w", name, err))
 		}
-		if defaults.IsAfter03() && !defaults.IsStored(f.env.Offsets.Origin(name)) {
-			added[name] = append(added[name], defaults.Records(f.env.Offsets, name)...)
+		records, err := formatRecords(ctx, f.env, name, format)
+		if err != nil {
+			return err
 		}
+		added[name] = append(added[name], records...)
 	}
 	if len(errs) > 0 {
 		return errors.Join(errs...)
@@ -117,17 +122,16 @@ func (f *Foreground) endKilledTasks(ctx context.Context, connectors []map[string
 	return nil
 }
 
-func (f *Foreground) add(ctx context.Context, settings map[string]string, defaults plan.Defaults) error {
-	planned := defaults.Apply(settings)
-	p, err := task.CheckDespiteOutage(foreground.Starting(ctx), f.env, planned)
+func (f *Foreground) add(ctx context.Context, settings map[string]string, format state.Format) error {
+	p, err := task.CheckDespiteOutage(foreground.Starting(ctx), f.env, settings, format)
 	if err != nil {
 		return err
 	}
 	if _, isTwice := f.connectors[p.Name]; isTwice {
 		return Problems{{Setting: "name", Message: "two connectors have it"}}
 	}
-	if behavior := f.env.Catalog.DescribeBehavior(planned); behavior != "" {
-		f.env.Log.Info("a connector has Java's class names", "connector", p.Name, "behavior", behavior)
+	if behavior := f.env.Catalog.DescribeBehavior(settings, format); behavior != "" {
+		f.env.Log.Info("a connector has Java's class names, or keeps an older format", "connector", p.Name, "behavior", behavior)
 	}
 	f.connectors[p.Name] = state.Connector{Settings: settings, Tasks: p.Tasks, Target: Running}
 	return nil

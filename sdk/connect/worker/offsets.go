@@ -120,7 +120,7 @@ func (w *Worker) ResetOffsets(ctx context.Context, name string) error {
 // resetOffsets deletes the group of a sink, and returns the change that deletes the rest. Until
 // that is committed, the connector has its offsets.
 func resetOffsets(ctx context.Context, env *task.Environment, name string, c *state.Connector) (state.Change, error) {
-	kept, err := keptEdition(ctx, env, name, c)
+	kept, err := env.MigrationRecords(ctx, c.Settings)
 	if err != nil {
 		return state.Change{}, err
 	}
@@ -142,7 +142,7 @@ func (w *Worker) AlterOffsets(ctx context.Context, name string, offsets []connec
 		return fmt.Errorf("%w: it has no offsets", ErrRefused)
 	}
 	return w.editStopped(ctx, name, func(ctx context.Context, c *state.Connector) (change state.Change, err error) {
-		kept, err := keptEdition(ctx, w.env, name, c)
+		kept, err := w.env.MigrationRecords(ctx, c.Settings)
 		if err != nil {
 			return change, err
 		}

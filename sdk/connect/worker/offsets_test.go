@@ -51,8 +51,7 @@ func TestALongFieldOfAnOffsetIsWrittenOnce(t *testing.T) {
 				delete(exists, string(r.Key))
 			}
 		}
-		delete(exists, `{"edition":"in"}`) // these are no offsets, and outlast a reset
-		delete(exists, `{"defaults":"in"}`)
+		delete(exists, `{"format":"in"}`) // it is no offset, and outlasts a reset
 		return written, len(exists)
 	}
 	for n := range 3 {

@@ -159,34 +159,23 @@ func TestAKeyKeepsItsOrderThroughAddedPartitionsAndCrashes(t *testing.T) {
 	}
 }
 
-func TestASinkOfEdition05KeepsItsTasks(t *testing.T) {
+func TestASinkOfRelease05GetsKeyOrder(t *testing.T) {
 	s := startKeyedStore(t, 3)
-	s.Worker.Close()
 	s.Broker.Write("troupe-connect-offsets", kgo.KeyStringRecord(`{"edition":"out"}`, `"0.5"`))
-	s.Worker = s.AddWorker("later")
 	s.write(1)
-	s.run("tasks.max=3")
-	s.await(storedKeys, 3)
 	s.grow(4)
 	s.write(1)
-	s.await(2*storedKeys, 3)
-	s.awaitDetail("key order", "key.order=true")
-
-	s.run("tasks.max=3", "key.order=true")
-	s.Worker.Close()
-	clear(s.numbers)
-	clear(s.offsets)
-	s.Worker = s.AddWorker("last")
-	s.await(4*storedKeys, 1)
+	s.run("tasks.max=3")
+	s.await(2*storedKeys, 1)
 }
 
-func TestASinkOfEdition05WaitsForNoOtherPartition(t *testing.T) {
+func TestASinkWithoutKeyOrderWaitsForNoOtherPartition(t *testing.T) {
 	s := startKeyedStore(t, 2)
 	open := s.producer(kgo.TransactionalID("open"), kgo.TransactionTimeout(5*time.Minute))
 	must(t, open.BeginTransaction())
 	must(t, open.ProduceSync(t.Context(), kgo.KeyStringRecord("open", "1")).FirstErr())
 	s.write(1)
-	s.run("troupe.edition=0.5")
+	s.run("key.order=false")
 	s.await(storedKeys/2, 1)
 }
 

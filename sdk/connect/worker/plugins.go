@@ -31,7 +31,7 @@ func (w *Worker) Plugins() (all []Plugin) {
 // Plugin returns the class of a name, which can be a short one.
 func (w *Worker) Plugin(class string) (Plugin, error) {
 	catalog := w.env.Catalog
-	connector, java, notConnector := catalog.Resolve(catalog.Mark(map[string]string{"connector.class": class}))
+	connector, java, notConnector := catalog.Resolve(map[string]string{"connector.class": class})
 	if notConnector == nil {
 		return connectorPlugin(connector, java), nil
 	}

@@ -27,13 +27,12 @@ func (w *Worker) Review(ctx context.Context, settings map[string]string) Review 
 // review returns a plan too, unless there are problems.
 func (w *Worker) review(ctx context.Context, settings map[string]string) (p *plan.Plan, _ Review) {
 	stored, _ := w.configs.Get(settings["name"])
-	settings, defaults, err := w.prepare(ctx, settings, stored.Settings)
+	settings, format, err := w.prepare(ctx, settings, stored.Settings)
 	if err == nil {
-		settings = defaults.Apply(settings)
-		p, err = task.Check(ctx, w.env, settings)
+		p, err = task.Check(ctx, w.env, settings, format)
 	}
 	if err == nil {
-		return p, Review{Warnings: p.Warnings, Behavior: w.env.Catalog.DescribeBehavior(settings)}
+		return p, Review{Warnings: p.Warnings, Behavior: w.env.Catalog.DescribeBehavior(settings, format)}
 	}
 	problems, ok := errors.AsType[Problems](err)
 	if !ok {

@@ -94,7 +94,7 @@ func differences(p *plan.Plan) []string {
 			all = append(all, p.Redact(difference))
 		}
 	}
-	return all
+	return append(all, p.Stops(plan.IsSink(p.Connector))...)
 }
 
 func (w *Worker) continuedBySource(ctx context.Context, p *plan.Plan, java []connect.Offset, otherCluster string,

@@ -69,7 +69,7 @@ func (r *TakeoverReview) checkTargets(ctx context.Context, env *task.Environment
 	const topicsPerCheck = 100 // each check has a time limit
 	for topics := range slices.Chunk(read, topicsPerCheck) {
 		settings["topics"] = strings.Join(topics, ",")
-		_, err := task.Check(ctx, env, settings)
+		_, err := task.Check(ctx, env, settings, p.Format)
 		problems, _ := errors.AsType[Problems](err)
 		r.Problems = append(r.Problems, problems...)
 	}

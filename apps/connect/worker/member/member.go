@@ -24,7 +24,10 @@ import (
 
 const (
 	protocolType = "connect"
-	protocolName = "troupe"
+	// protocolName keeps workers of formerProtocol, up to release 0.7.0, out of a group with these.
+	// They read no formats, so they would move the keys of a new connector.
+	protocolName   = "troupe-2"
+	formerProtocol = "troupe"
 	// heartbeatInterval is also how long a member takes to notice a rebalance.
 	heartbeatInterval = 500 * time.Millisecond
 	requestTimeout    = 3 * time.Second
@@ -44,8 +47,9 @@ type Member struct {
 	// Wake has an entry when the tasks may have changed.
 	Wake <-chan struct{}
 
-	current atomic.Pointer[Assignment]
-	problem atomic.Pointer[error]
+	current     atomic.Pointer[Assignment]
+	problem     atomic.Pointer[error]
+	awaitsOlder atomic.Bool
 
 	// Only Run uses these.
 	id          string
@@ -81,6 +85,10 @@ func (m *Member) Problem() error {
 func (m *Member) Run(ctx context.Context) {
 	for failures := 0; ctx.Err() == nil; {
 		err := m.join(ctx)
+		if m.noteOlder(ctx, err) {
+			delay.For(ctx, heartbeatInterval)
+			continue
+		}
 		if err == nil {
 			failures = 0
 			m.problem.Store(nil)
@@ -99,6 +107,31 @@ func (m *Member) Run(ctx context.Context) {
 		failures++
 		delay.For(ctx, min(time.Duration(failures)*100*time.Millisecond, time.Second))
 	}
+}
+
+// AwaitsOlder reports whether workers of an older release have the group, and still run its tasks.
+func (m *Member) AwaitsOlder() bool { return m.awaitsOlder.Load() }
+
+// noteOlder reports whether older workers are the cause of a refused join. That is no problem of
+// this worker: a rolling upgrade stops the next one only once this worker is healthy.
+func (m *Member) noteOlder(ctx context.Context, joinErr error) (isCause bool) {
+	if errors.Is(joinErr, kerr.InconsistentGroupProtocol) {
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		described, err := (&kmsg.DescribeGroupsRequest{Groups: []string{m.Group}}).RequestWith(ctx, m.Kafka)
+		isCause = m.AwaitsOlder()
+		// A group shows no protocol during a rebalance.
+		if err == nil && len(described.Groups) == 1 && described.Groups[0].Protocol != "" {
+			isCause = described.Groups[0].Protocol == formerProtocol
+		}
+	}
+	if wasCause := m.awaitsOlder.Swap(isCause); isCause && !wasCause {
+		m.Log.Info("the worker joins its group when the workers of the older release have left")
+		m.problem.Store(nil)
+		m.current.Store(nil)
+		m.Changed()
+	}
+	return isCause
 }
 
 // lose gives up the tasks, which others have by now.

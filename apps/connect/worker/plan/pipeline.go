@@ -62,6 +62,8 @@ type converter struct {
 	class string
 	connect.Converter
 	dropsSchemas bool
+	// leavesNullOpen is set where Java would write a default for null without a setting.
+	leavesNullOpen bool
 }
 
 type transform struct {
@@ -189,7 +191,7 @@ func (b builder) pipeline() Pipeline {
 // builder makes the parts of a pipeline, and collects the faults of their settings.
 type builder struct {
 	catalog *Catalog
-	// settings are as they are stored.
+	// settings have no secrets, and have the behavior of their name.
 	settings map[string]string
 	config   connect.Config
 	// defaults are the worker's, with their secrets.
@@ -224,7 +226,9 @@ func (b builder) converter(setting string) converter {
 		return converter{}
 	}
 	dropsSchemas := shortName(class.Name) == "JsonConverter" && strings.EqualFold(strings.TrimSpace(values["schemas.enable"]), "false")
-	return converter{class.Name, instantiate(b, class, setting+".", values), dropsSchemas}
+	leavesNullOpen := b.use.IsJava && connect.FindSetting(class.Settings, "replace.null.with.default") != nil &&
+		values["replace.null.with.default"]+values["ignore.default.for.nullables"] == ""
+	return converter{class.Name, instantiate(b, class, setting+".", values), dropsSchemas, leavesNullOpen}
 }
 
 // named returns the settings of each transform or predicate in a list, by its name.
@@ -299,7 +303,7 @@ func instantiate[T any](b builder, class *connect.Class[T], prefix string, value
 		return judgeUnknown(class.Settings, name, values[name], ignoresUnknown(class, b.use))
 	})
 	var err error
-	b.use.Config, err = connect.NewConfig(b.withDefaults(class.Name, prefix, class.Settings), values)
+	b.use.Config, err = connect.NewConfig(class.Settings, values)
 	if err == nil {
 		made, err = class.New(b.use)
 	}

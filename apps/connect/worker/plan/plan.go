@@ -28,7 +28,9 @@ const (
 type Plan struct {
 	Connector *connect.Connector
 	// Java is the class that the connector follows, or nil.
-	Java   *connect.JavaClass
+	Java *connect.JavaClass
+	// Format has the forms that its name keeps.
+	Format state.Format
 	Name   string
 	Config connect.Config
 	// Losses serves the task, its converters and its transforms.
@@ -52,23 +54,23 @@ type Plan struct {
 	pattern *regexp.Regexp
 }
 
-// Plan checks the settings of a connector, without a connection. Its error is of type Problems.
-func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
+// Plan checks the settings of a new connector, without a connection. Its error is of type Problems.
+func (c *Catalog) Plan(settings map[string]string) (*Plan, error) { return c.PlanWith(settings, nil) }
+
+// PlanWith is [Catalog.Plan] for a name with a format.
+func (c *Catalog) PlanWith(settings map[string]string, format state.Format) (*Plan, error) {
 	var f findings
-	connector, java, err := c.Resolve(settings)
+	decided := withBehavior(settings, format)
+	connector, java, err := c.Resolve(decided)
 	if err != nil {
 		f.problems.add("", connect.Invalid("connector.class", "%v", err))
 	}
 	if f.problems.add("", checkSize(settings)); len(f.problems) > 0 {
 		return nil, f.problems
 	}
-	own := withKeptDefaults(connector.Class, Settings(connector), settings)
-	if java == nil {
-		own = withStoredDefaults(connector.Class, own, settings)
-	}
-	own = append(own, columnConverters(connector, settings)...)
+	own := append(withFormat(connector, format), columnConverters(connector, settings)...)
 	defined := java.Adapt(own)
-	used := f.sift("", defined, Unmarked(settings), func(name string) verdict {
+	used := f.sift("", defined, settings, func(name string) verdict {
 		return cmp.Or(judgeOfConnector(name, settings[name], IsSink(connector)),
 			judgeUnknown(defined, name, settings[name], java != nil && java.IsComplete))
 	})
@@ -77,7 +79,8 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 	defaults, defaultSecrets, err := c.Secrets.resolve(c.Defaults)
 	f.problems.add("", err)
 	f.problems.add("", errors.Join(checkReferences(defined, used), checkReferences(nil, c.Defaults)))
-	p := &Plan{Connector: connector, Java: java, Name: settings["name"], Group: state.SinkGroup(settings), directories: c.Directories,
+	p := &Plan{Connector: connector, Java: java, Format: format, Name: settings["name"],
+		Group: state.SinkGroup(settings), directories: c.Directories,
 		ownTopics: c.OwnTopics, Redact: redactor(slices.Concat(secrets, defaultSecrets, c.literalSecrets(settings), c.literalSecrets(c.Defaults)))}
 	p.requestTopic = tablesync.RequestTopic(c.Group)
 	f.problems.add("", tablesync.Imply(own, values, IsSink(connector)))
@@ -88,7 +91,7 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 	}
 	f.problems.add("", checkName(p.Name))
 	// These settings are read as they are stored.
-	for _, name := range []string{"behavior", editionSetting, state.GroupSetting} {
+	for _, name := range []string{"behavior", state.GroupSetting} {
 		if strings.Contains(used[name], "${") && values[name] != p.Group {
 			f.problems.add("", connect.Invalid(name, "write its value instead of a reference"))
 		}
@@ -105,7 +108,7 @@ func (c *Catalog) Plan(settings map[string]string) (*Plan, error) {
 	f.problems.add("", err)
 	use.Losses = p.Losses
 	use.IsLossless = connector.IsLossless && IsSink(connector) && java == nil
-	p.Pipeline = builder{c, settings, p.Config, defaults, use, &f}.pipeline()
+	p.Pipeline = builder{c, decided, p.Config, defaults, use, &f}.pipeline()
 	if len(f.problems) > 0 {
 		return nil, f.problems.redacted(p.Redact)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe-broker/troupe/apps/connect/worker/state"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -39,13 +40,13 @@ func TestClassNameChoosesDefaults(t *testing.T) {
 		"behavior=troupe":                     {own, own},
 		"connector.class=Table behavior=Java": {java, java},
 	} {
-		for i, settings := range []map[string]string{c.Mark(settingsOf(text)), settingsOf(text)} {
-			p, err := c.Plan(settings)
+		for i, format := range []state.Format{{}, {"behavior": "troupe"}} {
+			p, err := c.PlanWith(settingsOf(text), format)
 			if err != nil {
 				t.Fatal(err)
 			}
 			if got := p.Config.Text("mode") + " " + p.Config.Text("key.partitioning"); got != want[i] {
-				t.Errorf("%v has the defaults %q, want %q", settings, got, want[i])
+				t.Errorf("%s with %v has the defaults %q, want %q", text, format, got, want[i])
 			}
 		}
 	}
@@ -76,7 +77,7 @@ func TestSettingIsHarmlessOrRefused(t *testing.T) {
 			connect.AdviceJavaWorker,
 	} {
 		var got string
-		if p, err := c.Plan(c.Mark(settingsOf(text))); err != nil {
+		if p, err := c.Plan(settingsOf(text)); err != nil {
 			got = "refused " + err.Error()
 		} else if len(p.Warnings) > 0 {
 			got = "warning " + p.Warnings.Error()
@@ -87,9 +88,9 @@ func TestSettingIsHarmlessOrRefused(t *testing.T) {
 	}
 }
 
-func TestMarkAndIgnoredSecretsAreHidden(t *testing.T) {
+func TestIgnoredSecretsAreHidden(t *testing.T) {
 	c := testCatalog()
-	if got, want := fmt.Sprint(c.Hide(c.Mark(settingsOf("pool.password=hush")))), fmt.Sprint(settingsOf("pool.password="+Hidden)); got != want {
+	if got, want := fmt.Sprint(c.Hide(settingsOf("pool.password=hush"))), fmt.Sprint(settingsOf("pool.password="+Hidden)); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -142,7 +142,7 @@ func isSecret(definitions []connect.Setting, name string) bool {
 // Hide returns settings as they may be shown. References to files and variables stay.
 func (c *Catalog) Hide(settings map[string]string) map[string]string {
 	shown := map[string]string{}
-	c.eachSecret(Unmarked(settings), func(name, hidden string, _ []string) { shown[name] = hidden })
+	c.eachSecret(settings, func(name, hidden string, _ []string) { shown[name] = hidden })
 	return shown
 }
 

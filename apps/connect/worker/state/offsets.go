@@ -21,9 +21,8 @@ import (
 //	{"receipt":"NAME",...,"task":0}             a source's Receipt for a partition
 //	{"sink":"NAME","topic":"T","partition":0}   a sink's Progress
 //	{"tasks":"NAME"}                            a Generation
-//	{"edition":"NAME"}                          an Edition after 0.3, or 2 for "0.4 or 0.5"
-//	{"first_edition":"NAME"}                    1 for Edition03; the key above outranks it
-//	{"defaults":"NAME"}                         defaults of settings by their names
+//	{"format":"NAME"}                           a Format
+//	{"edition":"NAME"}                          with "first_edition" and "defaults", an Origin
 //	{"unnamed":"HASH"}                          the last name of a file without one
 type Offsets struct {
 	cluster *Cluster

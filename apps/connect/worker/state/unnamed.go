@@ -12,7 +12,7 @@ import (
 func unnamedKey(settings map[string]string) string {
 	encoded, _ := json.Marshal(settings) // strings cannot fail
 	sum := sha256.Sum256(encoded)
-	return editionKey("unnamed", hex.EncodeToString(sum[:]))
+	return nameKey("unnamed", hex.EncodeToString(sum[:]))
 }
 
 // LastName returns the name under which a file with these settings has last run, or "".

@@ -29,7 +29,8 @@ func debeziumVersion(plugins []client.Plugin) (found int) {
 }
 
 // pinDefaults adds the settings whose defaults depend on Debezium's version, and describes them.
-// Version 3.2 has changed what ExtractNewRecordState does with a delete.
+// Version 3.2 has changed what ExtractNewRecordState does with a delete. Earlier versions drop it,
+// which only the user can ask for.
 func pinDefaults(settings map[string]string, version int) (added []string) {
 	const newMode, oldMode = "delete.tombstone.handling.mode", "delete.handling.mode"
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
@@ -37,13 +38,14 @@ func pinDefaults(settings map[string]string, version int) (added []string) {
 		if !isClass || strings.TrimSpace(settings[name]) != unwrapClass || settings[prefix+newMode] != "" || version == 0 {
 			continue
 		}
-		setting, value := prefix+newMode, "tombstone"
-		if version < 302 {
-			setting, value = prefix+oldMode, "drop"
-		}
-		if settings[setting] == "" {
-			settings[setting] = value
-			added = append(added, fmt.Sprintf("%s=%s is added, which is the default of Debezium %d.%d", setting, value, version/100, version%100))
+		release := fmt.Sprintf("Debezium %d.%d", version/100, version%100)
+		switch {
+		case version >= 302:
+			settings[prefix+newMode] = "tombstone"
+			added = append(added, prefix+newMode+"=tombstone is added, which is the default of "+release)
+		case settings[prefix+oldMode] == "":
+			added = append(added, "deletes become null values, which "+release+" drops: to go on without deletes, set "+
+				prefix+oldMode+"=drop")
 		}
 	}
 	return added

@@ -22,10 +22,6 @@ func (l *ledger) orderKeys(ctx context.Context, topic string) (isKept bool, err 
 		return true, nil
 	case l.plan.Config.Text(plan.KeyOrderSetting) == "false":
 		return false, nil
-	case !l.ordersUnasked:
-		l.report.setDetail("key order", "the connector's edition does not keep it across partitions: set "+
-			"key.order=true before a topic gets more partitions, or is read again after it has")
-		return false, nil
 	}
 	wanted := l.env.Offsets.GenerationRecord(l.id.Connector, state.NewGeneration(l.connector, state.OrderWanted))
 	if err := l.producer.Write(ctx, state.GroupOffsets{}, wanted); err != nil {

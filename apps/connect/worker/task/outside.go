@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/worker/plan"
+	"github.com/troupe-broker/troupe/apps/connect/worker/state"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -24,19 +25,23 @@ func Outside(env *Environment, p *plan.Plan) *connect.Task {
 	return &t
 }
 
-// Check validates the settings of a connector, and tries its connection. Its error is of type
-// plan.Problems.
-func Check(ctx context.Context, env *Environment, settings map[string]string) (*plan.Plan, error) {
-	return check(ctx, env, settings, false)
+// Check validates the settings of a connector whose name has a format, and tries its connection. Its
+// error is of type plan.Problems.
+func Check(ctx context.Context, env *Environment, settings map[string]string, f state.Format) (*plan.Plan, error) {
+	return check(ctx, env, settings, f, false)
 }
 
 // CheckDespiteOutage is Check that passes a connector whose only fault is an outage.
-func CheckDespiteOutage(ctx context.Context, env *Environment, settings map[string]string) (*plan.Plan, error) {
-	return check(ctx, env, settings, true)
+func CheckDespiteOutage(ctx context.Context, env *Environment, settings map[string]string, f state.Format) (
+	*plan.Plan, error,
+) {
+	return check(ctx, env, settings, f, true)
 }
 
-func check(ctx context.Context, env *Environment, settings map[string]string, passesOutage bool) (*plan.Plan, error) {
-	p, err := env.Catalog.Plan(settings)
+func check(ctx context.Context, env *Environment, settings map[string]string, f state.Format, passesOutage bool) (
+	*plan.Plan, error,
+) {
+	p, err := env.Catalog.PlanWith(settings, f)
 	if err != nil || p.Connector.Check == nil {
 		return p, err
 	}

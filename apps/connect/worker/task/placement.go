@@ -60,8 +60,8 @@ func (s *sinkRun) checkPlacement(in *kgo.Record, r *connect.Record, at *place) {
 	}
 }
 
-// judgePlacement comes before a flush. It stops the sink, unless key.order or an earlier edition
-// leaves moved keys to the user.
+// judgePlacement comes before a flush. It stops the sink, unless key.order leaves moved keys to the
+// user.
 func (s *sinkRun) judgePlacement() error {
 	found := &s.placement
 	if found.moved == "" || found.isReported || !s.replacesRows {
@@ -69,7 +69,7 @@ func (s *sinkRun) judgePlacement() error {
 	}
 	finding := found.moved + " is compacted, and has old keys outside their usual partitions: " +
 		"if it has got more partitions, rows that were deleted since can be back, so "
-	if s.ordersUnasked && s.plan.Config.Text(plan.KeyOrderSetting) == "" {
+	if s.plan.Config.Text(plan.KeyOrderSetting) == "" {
 		return errors.New(finding + "fill a new topic from the source, or set key.order=true to go on")
 	}
 	found.isReported = true

@@ -17,13 +17,14 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
+// awaitingOffsets is the detail of a task that cannot start yet.
+const awaitingOffsets = "it waits until earlier transactions in the topic of offsets have ended"
+
 // run is a task from one producer epoch to its end.
 type run struct {
 	*runner
 	plan   *plan.Plan
 	tracer *tracing.Tracer
-	// defaults went into the plan.
-	defaults plan.Defaults
 	// work ends stopGrace after the task is stopped, or with the run.
 	work    context.Context
 	endWork context.CancelFunc
@@ -34,8 +35,6 @@ type run struct {
 	clusterID string
 	// task describes the run to the connector, once earlier runs are fenced.
 	task connect.Task
-	// ordersUnasked is set if the edition lets a sink get the order of keys without key.order.
-	ordersUnasked bool
 	// isOrdered is set if each topic of a sink falls to one task, which merges its partitions.
 	isOrdered bool
 
@@ -102,7 +101,7 @@ func (u *run) opened() {
 // had its work. So task 0 fences all, and stores a generation for which the others wait. A task
 // that takes its ID later than that finds its settings outdated.
 func (u *run) fence(options ...kgo.Opt) error {
-	u.report.setDetail("starting", "it waits until earlier transactions in the topic of offsets have ended")
+	u.report.setDetail("starting", awaitingOffsets)
 	defer u.report.setDetail("starting", "")
 	if err := u.awaitGeneration(); err != nil {
 		return err
@@ -164,7 +163,7 @@ func (u *run) beginGeneration(ctx context.Context) error {
 	if err := offsets.Sync(ctx); err != nil {
 		return err
 	}
-	if err := u.settleEdition(ctx); err != nil {
+	if err := u.storeFormat(ctx); err != nil {
 		return err
 	}
 	last, err := offsets.Generation(name)

@@ -22,9 +22,6 @@ var restartBackoff = delay.Backoff{Min: 250 * time.Millisecond, Max: 10 * time.S
 // errReopen ends a run that has not failed, such as that of a sink whose topics have changed.
 var errReopen = errors.New("the task is opened again")
 
-// errReplan ends a run that was planned before its edition was known.
-var errReplan = errors.New("the task is planned again")
-
 // errUnfinished is for a task that was stopped, and could not write or commit what it had.
 var errUnfinished = errors.New("its last records are not committed")
 
@@ -132,8 +129,6 @@ func (r *runner) keepRunning() {
 		switch {
 		case err == nil:
 			return
-		case errors.Is(err, errReplan):
-			continue
 		case errors.Is(err, errReopen):
 			delay.For(r.ctx, restartBackoff.Min)
 			continue
@@ -153,9 +148,10 @@ func (r *runner) keepRunning() {
 
 // runOnce runs the task until it fails, is stopped or has finished. Its error has no secret.
 func (r *runner) runOnce() (hasWorked bool, err error) {
-	defaults := r.env.DefaultsOf(r.connector.Settings)
-	// Secrets can have changed since the last plan.
-	p, err := r.env.Catalog.Plan(defaults.Apply(r.connector.Settings))
+	if err := r.awaitFormat(); err != nil {
+		return false, err
+	}
+	p, err := r.env.Plan(r.connector.Settings) // secrets can have changed since the last plan
 	if err != nil {
 		return false, err
 	}
@@ -163,7 +159,6 @@ func (r *runner) runOnce() (hasWorked bool, err error) {
 		return false, fmt.Errorf("this worker would run %d tasks instead of %d: store the connector's settings again", p.Tasks, r.connector.Tasks)
 	}
 	run := newRun(r, p)
-	run.defaults = defaults
 	err = Guard(func() error {
 		if plan.IsSink(p.Connector) {
 			return runSink(run)
@@ -174,7 +169,7 @@ func (r *runner) runOnce() (hasWorked bool, err error) {
 	if err != nil {
 		err = redacted{err, p.Redact(err.Error())}
 	}
-	if err != nil && !errors.Is(err, errReopen) && !errors.Is(err, errReplan) {
+	if err != nil && !errors.Is(err, errReopen) {
 		r.failure.noteError(err.Error(), run.openedAt, time.Now())
 	}
 	return hasWorked, err
