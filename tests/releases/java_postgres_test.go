@@ -20,10 +20,11 @@ var jdbcSinks = map[string]string{
 	"sink_debezium":  "io.debezium.connector.jdbc.JdbcSinkConnector",
 }
 
-// priceRow has more decimal places than the tables of the sinks. Only Java's classes round it.
+// priceRow has more decimal places than the tables of the sinks. Up to 0.7.0, Java's
+// classes have rounded it unasked.
 const priceRow = `{"schema":{"type":"struct","fields":[{"field":"price","type":"double"}]},"payload":{"price":%s.26}}`
 
-// jdbcSources read the table "polled". Java's classes leave out a column of a type unknown to JDBC.
+// jdbcSources read the table "polled". Java's classes cannot read a type unknown to JDBC.
 var jdbcSources = map[string]struct{ class, output string }{
 	"confluent": {"io.confluent.connect.jdbc.JdbcSourceConnector", `{"n":%s}`},
 	"aiven":     {"io.aiven.connect.jdbc.JdbcSourceConnector", `{"n":%s}`},
@@ -32,7 +33,7 @@ var jdbcSources = map[string]struct{ class, output string }{
 
 // TestJavaPostgresOffsets is TestPostgresOffsets under Java's class names, with the JDBC sources.
 func TestJavaPostgresOffsets(t *testing.T) {
-	write := func(t *testing.T, _ release, dir string) {
+	write := func(t *testing.T, r release, dir string) {
 		db := startDatabase(t)
 		b := startBroker(t, *recordProgram, filepath.Join(dir, "data"))
 		w := db.startWorker(t, b)
@@ -50,6 +51,9 @@ func TestJavaPostgresOffsets(t *testing.T) {
 				"mode=incrementing incrementing.column.name=n poll.interval.ms=100 "+
 				"value.converter.schemas.enable=false"+javaJSON)
 		}
+		if r.level > 7 {
+			acceptJDBCLosses(t, w)
+		}
 		db.copyWithJDBC(t, b, w, 0, 10)
 		w.stop(t)
 		stop(t, b)
@@ -60,6 +64,7 @@ func TestJavaPostgresOffsets(t *testing.T) {
 		db.loadTables(t, dir)
 		b := startBroker(t, thisProgram, filepath.Join(dir, "data"))
 		w := db.startWorker(t, b)
+		acceptJDBCLosses(t, w)
 		db.copyWithJDBC(t, b, w, 10, 20)
 
 		db.adoptOffset(t, w)
@@ -77,6 +82,16 @@ func TestJavaPostgresOffsets(t *testing.T) {
 		})
 		w.checkRunning(t, "capture")
 	})
+}
+
+// acceptJDBCLosses adds the settings without which Java's classes stop at the fixture's data.
+func acceptJDBCLosses(t *testing.T, w *worker) {
+	for table := range jdbcSinks {
+		succeed(t, "PATCH", w.url+"/connectors/"+table+"/config", map[string]string{"round.values": "true"})
+	}
+	for _, name := range []string{"confluent", "aiven"} {
+		succeed(t, "PATCH", w.url+"/connectors/"+name+"/config", map[string]string{"other.columns": "skip"})
+	}
 }
 
 // copyWithJDBC gives numbers to the sinks and sources, and waits until each has all so far once.

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// javaRow is the input of the sinks. Java's converter replaces its null with the default.
+	// javaRow is the input of the sinks. Up to 0.7.0, its null became the default.
 	javaRow = `{"schema":{"type":"struct","fields":[{"field":"n","type":"int32"},{"field":"note","type":"string","optional":true,"default":"none"}]},"payload":{"n":%s,"note":null}}`
 
 	javaJSON = " value.converter=org.apache.kafka.connect.json.JsonConverter"
@@ -71,9 +71,9 @@ var javaConnectors = map[string]struct{ class, settings, output string }{
 }
 
 // TestJavaConnectors continues connectors that a release has created under Java's class names. They
-// must keep Java's behavior, unlike those that 0.3.0 has stored.
+// must keep Java's formats, unlike those that 0.3.0 has stored.
 func TestJavaConnectors(t *testing.T) {
-	write := func(t *testing.T, _ release, dir string) {
+	write := func(t *testing.T, r release, dir string) {
 		for _, store := range []string{"confluent", "aiven"} {
 			must(t, os.MkdirAll(filepath.Join(dir, "files", store), 0o755))
 		}
@@ -82,11 +82,11 @@ func TestJavaConnectors(t *testing.T) {
 		for name, c := range javaConnectors {
 			s.worker.create(t, name, "connector.class="+c.class+" "+c.settings+javaJSON)
 		}
-		s.copyAsJava(t, 0, 10)
+		s.copyAsJava(t, r, 0, 10)
 		stop(t, s.broker)
 	}
-	withFixture(t, "java", 4, write, func(t *testing.T, _ release, dir string) {
-		startSystems(t, thisProgram, dir).copyAsJava(t, 10, 20)
+	withFixture(t, "java", 4, write, func(t *testing.T, r release, dir string) {
+		startSystems(t, thisProgram, dir).copyAsJava(t, r, 10, 20)
 	})
 }
 
@@ -100,31 +100,42 @@ func formatted(format string, from, to int) (texts []string) {
 
 // copyAsJava gives numbers to each connector, checks that all so far have arrived once, and stops
 // the worker.
-func (s *systems) copyAsJava(t *testing.T, from, to int) {
+func (s *systems) copyAsJava(t *testing.T, r release, from, to int) {
 	s.appendLines(t, "app.log", numbers(from, to))
 	producer := s.broker.NewClient(t, kgo.DefaultProduceTopic("rows"))
 	for _, row := range formatted(javaRow, from, to) {
 		produce(t, producer, kgo.StringRecord(row))
 	}
-	await(t, "the copies", func() string { return s.findJavaDifferences(t, from, to) })
+	await(t, "the copies", func() string { return s.findJavaDifferences(t, r, from, to) })
 	for name := range javaConnectors {
 		s.worker.checkRunning(t, name)
 	}
 	s.worker.stop(t)
-	if d := s.findJavaDifferences(t, from, to); d != "" {
+	if d := s.findJavaDifferences(t, r, from, to); d != "" {
 		t.Errorf("after the stop: %s", d)
 	}
 }
 
-func (s *systems) findJavaDifferences(t *testing.T, from, to int) (differences string) {
+// javaOutput returns the numbers before an end as a connector writes them. The first ten are the
+// release's, and all later ones keep their null.
+func javaOutput(connector string, r release, to int) []string {
+	withDefault, firstExact := javaConnectors[connector].output, min(to, 10)
+	if r.level > 7 {
+		firstExact = 0
+	}
+	exact := strings.NewReplacer(",note=none", "", `"none"`, "null").Replace(withDefault)
+	return append(formatted(withDefault, 0, firstExact), formatted(exact, firstExact, to)...)
+}
+
+func (s *systems) findJavaDifferences(t *testing.T, r release, from, to int) (differences string) {
 	c := clients(s.broker.NewClient)
 	// The names of Aiven's objects do not sort by offset.
 	sorted := func(lines []string) []string { return slices.Sorted(slices.Values(lines)) }
 	got := map[string][]string{
 		"file-source":      c.values(t, "from-file"),
 		"file-sink":        s.readLines(t, "out.txt"),
-		"confluent-http":   formatted(javaConnectors["confluent-http"].output, 0, from),
-		"aiven-http":       formatted(javaConnectors["aiven-http"].output, 0, from),
+		"confluent-http":   javaOutput("confluent-http", r, from),
+		"aiven-http":       javaOutput("aiven-http", r, from),
 		"confluent-sink":   s.readLines(t, "confluent/topics/rows/partition=0/rows+0+*.json"),
 		"aiven-sink":       sorted(s.readLines(t, "aiven/rows-0-*")),
 		"confluent-source": c.values(t, "from-confluent"),
@@ -139,8 +150,8 @@ func (s *systems) findJavaDifferences(t *testing.T, from, to int) (differences s
 		}
 		got[sender] = append(got[sender], body)
 	}
-	for name, connector := range javaConnectors {
-		if d := difference(got[name], formatted(connector.output, 0, to)); d != "" {
+	for name := range javaConnectors {
+		if d := difference(got[name], javaOutput(name, r, to)); d != "" {
 			differences += "\n" + name + ": " + d
 		}
 	}

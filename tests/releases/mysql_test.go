@@ -28,7 +28,7 @@ func TestMySQLOffsets(t *testing.T) {
 	released := []string{"r map[card:*** id:1 note:a]", "c map[id:2 note:b pan:***]"}
 	write := func(t *testing.T, r release, dir string) {
 		scope := ""
-		if r.level >= 6 { // its default would read the table again after the rename
+		if r.level == 6 || r.level == 7 { // its default would read the table again after the rename
 			scope = " snapshot.altered.scope=values"
 		}
 		db := startMySQL(t)

@@ -19,8 +19,8 @@ const levelTimeout = 15 * time.Second
 // record of a format, and older workers ignore it, so it is written at any level.
 const formatLevel = 8
 
-// formatOf returns the format that settings would run with. stored are the present settings of their
-// name, if it has any.
+// formatOf returns the format that settings would run with. stored are the present settings of
+// their name, if it has any.
 func formatOf(ctx context.Context, env *task.Environment, settings, stored map[string]string) (state.Format, error) {
 	o, name := env.Offsets, settings["name"]
 	isNew := func() bool { return len(env.Catalog.Migrate(stored, "", o.Origin(name))) == 0 }
@@ -82,7 +82,8 @@ func formatRecords(ctx context.Context, env *task.Environment, name string, f st
 	return records, err
 }
 
-// awaitDeletedFormat waits until no open transaction hides a deleted name's format from the workers.
+// awaitDeletedFormat waits until no open transaction hides a deleted name's format from the
+// workers.
 func (w *Worker) awaitDeletedFormat(ctx context.Context, name string) {
 	_ = w.env.AwaitFormat(ctx, name) // the deletion has succeeded anyway
 }

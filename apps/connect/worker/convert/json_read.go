@@ -47,7 +47,8 @@ type jsonReader struct {
 	found recordLosses
 }
 
-// writtenNull distinguishes a member that is null from an absent one, until its object has been read.
+// writtenNull distinguishes a member that is null from an absent one, until its object has been
+// read.
 type writtenNull struct{}
 
 func (r *jsonReader) value(s *connect.Schema) (any, error) {

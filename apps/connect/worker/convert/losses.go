@@ -87,8 +87,8 @@ func IsConnectorMetadata(s *connect.Schema) bool {
 	return s != nil && strings.HasPrefix(s.Name, "io.debezium.connector.")
 }
 
-// LeavesNullOpen reports whether a Java class would replace null by a default, although the user has
-// not asked for that. Values then keep their nulls, and keys pass through [FillKey].
+// LeavesNullOpen reports whether a Java class would replace null by a default, although the user
+// has not asked for that. Values then keep their nulls, and keys pass through [FillKey].
 func LeavesNullOpen(use connect.Use) bool {
 	decisive := []string{"replace.null.with.default", "ignore.default.for.nullables"}
 	return use.IsJava && !slices.ContainsFunc(decisive, use.Config.Has)

@@ -22,8 +22,8 @@ const (
 	javaMark = "__troupe.java"
 )
 
-// migratedClasses are the built-in connectors with settings that the migration concerns. A user's own
-// connector can have settings of the same names.
+// migratedClasses are the built-in connectors with settings that the migration concerns. A user's
+// own connector can have settings of the same names.
 var migratedClasses = []string{
 	"io.confluent.connect.jdbc.JdbcSinkConnector",
 	"io.confluent.connect.jdbc.JdbcSourceConnector",
@@ -32,8 +32,8 @@ var migratedClasses = []string{
 	"org.apache.iceberg.connect.IcebergSinkConnector",
 }
 
-// Migrate returns the format of a name that has none yet. It is empty for a new name. stored are the
-// settings that a worker has stored, or nil, and chosen is the value of [EditionSetting].
+// Migrate returns the format of a name that has none yet. It is empty for a new name. stored are
+// the settings that a worker has stored, or nil, and chosen is the value of [EditionSetting].
 func (c *Catalog) Migrate(stored map[string]string, chosen string, origin state.Origin) state.Format {
 	if stored == nil && !origin.HasOffsets && origin.Edition == "" {
 		return state.Format{}

@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// Stops lists the records at which the converters and transforms would stop a task that Java lets go
-// on, each with the setting that decides.
+// Stops lists the records at which the converters and transforms would stop a task that Java lets
+// go on, each with the setting that decides.
 func (p *Pipeline) Stops(isSink bool) (all []string) {
 	note := func(cause, setting string) {
 		if line := "the task stops at " + cause + ": see " + setting; !slices.Contains(all, line) {

@@ -12,8 +12,8 @@ func nameKey(field, connector string) string {
 	return string(key)
 }
 
-// Format has defaults of settings by their names: the forms that a connector's name keeps, since its
-// topics and tables have them. It outlasts a reset, a deletion and a purge.
+// Format has defaults of settings by their names: the forms that a connector's name keeps, since
+// its topics and tables have them. It outlasts a reset, a deletion and a purge.
 type Format map[string]string
 
 // Format returns the format of a name. It is nil if the topic, as far as it is read, has none.

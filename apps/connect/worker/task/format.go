@@ -48,8 +48,8 @@ func (env *Environment) MigrationRecords(ctx context.Context, stored map[string]
 	return []*kgo.Record{env.Offsets.FormatRecord(name, env.FormatOf(stored))}, nil
 }
 
-// awaitFormat precedes a plan. It ends the transaction of a killed predecessor, which would hide the
-// format.
+// awaitFormat precedes a plan. It ends the transaction of a killed predecessor, which would hide
+// the format.
 func (r *runner) awaitFormat() error {
 	if r.env.Offsets.Format(r.id.Connector) != nil {
 		return nil

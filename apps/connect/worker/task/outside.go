@@ -25,8 +25,8 @@ func Outside(env *Environment, p *plan.Plan) *connect.Task {
 	return &t
 }
 
-// Check validates the settings of a connector whose name has a format, and tries its connection. Its
-// error is of type plan.Problems.
+// Check validates the settings of a connector whose name has a format, and tries its connection.
+// Its error is of type plan.Problems.
 func Check(ctx context.Context, env *Environment, settings map[string]string, f state.Format) (*plan.Plan, error) {
 	return check(ctx, env, settings, f, false)
 }
