@@ -25,7 +25,7 @@ type Loss struct {
 	Column string
 	// Cause completes the sentence "TABLE.COLUMN: ...". It quotes no value.
 	Cause string
-	// Remedy, unless it is empty, says how to avoid the loss: "set delete.enabled=true".
+	// Remedy, unless it is empty, explains how to avoid the loss: "set delete.enabled=true".
 	Remedy string
 	// Consent is a setting of the connector that accepts this kind of loss, as NAME=VALUE. Without
 	// one, the error names accept.loss.

@@ -42,7 +42,7 @@ func TestANameKeepsItsBehavior(t *testing.T) {
 	t.Parallel()
 	c := startWithVendor(t)
 	other := c.AddWorker("other")
-	writeOffsets(c, "replaced", map[string]string{"edition": `"0.6"`}) // 0.3.0 has then stored it again
+	writeOffsets(c, "replaced", map[string]string{"edition": `"0.6"`}) // before its row of 0.3.0
 	for _, name := range []string{"purged", "reset", "deleted", "replaced"} {
 		const rowOf030 = `{"settings":{"name":%q,"connector.class":"com.vendor.Numbers","count":"0","topic":"t"},` +
 			`"tasks":1,"target":"STOPPED","change":"1"}`

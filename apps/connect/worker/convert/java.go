@@ -52,6 +52,13 @@ func SetJavaDefaults[T any](c *connect.Class[T], defaults map[string]string) {
 	}
 }
 
+// LeavesNullOpen reports whether a Java class would replace null by a default, although the user
+// has not asked for that. Values then keep their nulls, and keys pass through [FillKey].
+func LeavesNullOpen(use connect.Use) bool {
+	decisive := []string{"replace.null.with.default", "ignore.default.for.nullables"}
+	return use.IsJava && !slices.ContainsFunc(decisive, use.Config.Has)
+}
+
 // AllLevels makes [WithDefaults] reach every nested struct.
 const AllLevels = depthMax
 

@@ -2,7 +2,6 @@ package convert
 
 import (
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -85,13 +84,6 @@ func mayBeRounded(number string, isWhole bool, bits int) bool {
 // work, such as an event's source, and has no columns of a table.
 func IsConnectorMetadata(s *connect.Schema) bool {
 	return s != nil && strings.HasPrefix(s.Name, "io.debezium.connector.")
-}
-
-// LeavesNullOpen reports whether a Java class would replace null by a default, although the user
-// has not asked for that. Values then keep their nulls, and keys pass through [FillKey].
-func LeavesNullOpen(use connect.Use) bool {
-	decisive := []string{"replace.null.with.default", "ignore.default.for.nullables"}
-	return use.IsJava && !slices.ContainsFunc(decisive, use.Config.Has)
 }
 
 // FillKey is [WithDefaults] for a key whose form Java's class has fixed. The default can make two

@@ -226,9 +226,8 @@ func (b builder) converter(setting string) converter {
 		return converter{}
 	}
 	dropsSchemas := shortName(class.Name) == "JsonConverter" && strings.EqualFold(strings.TrimSpace(values["schemas.enable"]), "false")
-	leavesNullOpen := b.use.IsJava && connect.FindSetting(class.Settings, "replace.null.with.default") != nil &&
-		values["replace.null.with.default"]+values["ignore.default.for.nullables"] == ""
-	return converter{class.Name, instantiate(b, class, setting+".", values), dropsSchemas, leavesNullOpen}
+	return converter{class.Name, instantiate(b, class, setting+".", values), dropsSchemas,
+		b.leavesNullOpen(class.Settings, values)}
 }
 
 // named returns the settings of each transform or predicate in a list, by its name.

@@ -16,7 +16,7 @@ func (env *Environment) FormatOf(stored map[string]string) state.Format {
 		return f
 	}
 	origin := env.Offsets.Origin(name)
-	if f := env.Offsets.Format(name); f != nil { // the origin may already show changes after the migration
+	if f := env.Offsets.Format(name); f != nil { // the origin can be newer than the migration
 		return f
 	}
 	return env.Catalog.Migrate(stored, stored[plan.EditionSetting], origin)

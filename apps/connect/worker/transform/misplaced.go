@@ -89,7 +89,7 @@ func (m *misplaced) search(d connect.Data) miss {
 // null values, so that a task stops at its first record.
 func (m *misplaced) pathTo(name string, d connect.Data, levels int) string {
 	s := d.Schema
-	if levels == 0 || (s != nil && strings.HasPrefix(s.Name, "io.debezium.data.")) { // one column's value
+	if levels == 0 || (s != nil && strings.HasPrefix(s.Name, "io.debezium.data.")) { // a scalar
 		return ""
 	}
 	items, _ := d.Value.([]any)
