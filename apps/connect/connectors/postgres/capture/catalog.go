@@ -168,7 +168,8 @@ const syncKeySQL = `SELECT json_build_object('columns', numbers, 'primary', indi
 		` + keyIndexSQL + `)
 	` + uniqueIndexSQL + ` AND indnkeyatts = (SELECT count(*) FROM pg_attribute
 			WHERE attrelid = c.oid AND attnum = ANY (numbers) AND attgenerated = '')
-		AND (SELECT bool_and(opcdefault AND pg_opclass_is_visible(oid)) FROM pg_opclass WHERE oid = ANY (indclass::oid[]))
+		AND (SELECT bool_and(opcdefault AND has_schema_privilege(opcnamespace, 'USAGE')) FROM pg_opclass
+			WHERE oid = ANY (indclass::oid[]))
 	ORDER BY numbers <@ (SELECT (indkey::int2[])[:indnkeyatts - 1] ` + identityIndexSQL + ` AND c.relkind = 'r') DESC,
 		indisprimary DESC, indexrelid LIMIT 1`
 

@@ -140,9 +140,13 @@ func (d *database) dataType(ctx context.Context, oid uint32) (*dataType, error) 
 	var base, item uint32
 	err := d.scan(ctx, `SELECT t.typname, t.typnamespace = 'pg_catalog'::regnamespace OR t.typtype = 'e', t.typtypmod, t.typnotnull,
 			t.typbasetype, coalesce(i.oid, 0), coalesce(i.typdelim, ','),
-			(SELECT string_agg(enumlabel, ',' ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid)
+			(SELECT string_agg(enumlabel, ',' ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid),
+			coalesce((SELECT min(oprnamespace::regnamespace::text) FROM pg_opclass c JOIN pg_am m ON m.oid = opcmethod
+				JOIN pg_amop ON (amopfamily, amoplefttype, amoprighttype) = (opcfamily, t.oid, t.oid)
+				JOIN pg_operator o ON o.oid = amopopr
+				WHERE opcintype = t.oid AND opcdefault AND amname = 'btree' AND NOT pg_operator_is_visible(o.oid)), '')
 		FROM pg_type t LEFT JOIN pg_type i ON i.oid = t.typelem AND i.typarray = t.oid WHERE t.oid = $1`, []any{oid},
-		&t.name, &t.isBuiltin, &t.modifier, &t.isRequired, &base, &item, &t.delimiter, &t.labels)
+		&t.name, &t.isBuiltin, &t.modifier, &t.isRequired, &base, &item, &t.delimiter, &t.labels, &t.operators)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return t, nil

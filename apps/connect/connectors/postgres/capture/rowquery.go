@@ -58,8 +58,22 @@ func (q rowQuery) after(key []string) rowQuery {
 
 func (q rowQuery) upTo(key []string) rowQuery { return q.compare("<=", key) }
 
+// compare takes > or <=. A comparison of rows has one operator for all columns, so it is spelled out
+// for a key with operators outside the search path.
 func (q rowQuery) compare(operator string, key []string) rowQuery {
-	return q.where(fmt.Sprintf("(%s) %s (%s)", q.order(""), operator, q.parameters(0)), key...)
+	if !q.hasHiddenOperators() {
+		return q.where(fmt.Sprintf("(%s) %s (%s)", q.order(""), operator, q.parameters(0)), key...)
+	}
+	term := func(n int, operator string) string {
+		c := &q.table.columns[q.key[n]]
+		return c.compared(operator, "$"+strconv.Itoa(len(q.args)+n+1)+c.cast)
+	}
+	last, strict := len(q.key)-1, operator[:1]
+	condition := term(last, operator)
+	for n := last - 1; n >= 0; n-- {
+		condition = fmt.Sprintf("%s AND (%s OR (%s))", term(n, strict+"="), term(n, strict), condition)
+	}
+	return q.where(condition, key...)
 }
 
 // among keeps the rows with some keys.
@@ -68,7 +82,17 @@ func (q rowQuery) among(keys ...[]string) rowQuery {
 	for i := range keys {
 		tuples[i] = "(" + q.parameters(i*len(q.key)) + ")"
 	}
-	return q.where(fmt.Sprintf("(%s) IN (VALUES %s)", q.order(""), strings.Join(tuples, ", ")), slices.Concat(keys...)...)
+	var names, terms []string
+	for n, i := range q.key {
+		names = append(names, quote("troupe key "+strconv.Itoa(n)))
+		terms = append(terms, q.table.columns[i].compared("=", names[n]))
+	}
+	return q.where(fmt.Sprintf("EXISTS (SELECT FROM (VALUES %s) wanted(%s) WHERE %s)", strings.Join(tuples, ", "),
+		strings.Join(names, ", "), strings.Join(terms, " AND ")), slices.Concat(keys...)...)
+}
+
+func (q rowQuery) hasHiddenOperators() bool {
+	return slices.ContainsFunc(q.key, func(i int) bool { return q.table.columns[i].dataType.operators != "" })
 }
 
 // parameters returns the next ones for a key, after skipping some.
@@ -129,6 +153,15 @@ func (c *column) operand() string {
 		return quote(c.Name) + c.cast
 	}
 	return quote(c.Name)
+}
+
+// compared returns a comparison by the operator that ORDER BY uses. Without its schema, the server
+// would compare a citext as text, and would find no operator for an ltree.
+func (c *column) compared(operator, value string) string {
+	if schema := c.dataType.operators; schema != "" {
+		operator = "OPERATOR(" + schema + "." + operator + ")"
+	}
+	return "(" + c.operand() + ") " + operator + " (" + value + ")"
 }
 
 // castParameters returns parameters with the types of some columns, beginning with a number.

@@ -27,7 +27,8 @@ const declaredSQL = `SELECT coalesce(json_agg(json_build_object('field', field, 
 			WHEN t.typtype = 'c' THEN
 				(SELECT CASE relkind WHEN 'c' THEN 'composite' ELSE 'row' END FROM pg_class WHERE oid = t.typrelid)
 			WHEN t.typtype = 'r' THEN (SELECT 'range' FROM pg_range JOIN pg_opclass o ON o.oid = rngsubopc
-				WHERE rngtypid = t.oid AND rngcanonical = 0 AND rngcollation = 0 AND opcdefault) END,
+				WHERE rngtypid = t.oid AND rngcanonical = 0 AND opcdefault
+					AND rngcollation = (SELECT typcollation FROM pg_type WHERE oid = rngsubtype)) END,
 		'collation', (SELECT json_build_object('schema', nspname, 'name', collname, 'loose', NOT collisdeterministic,
 				'icu_locale', CASE WHEN collprovider = 'i' AND facts ->> 'collicurules' IS NULL THEN
 					coalesce(facts ->> 'colllocale', facts ->> 'colliculocale', facts ->> 'collcollate') END)
@@ -39,7 +40,9 @@ const declaredSQL = `SELECT coalesce(json_agg(json_build_object('field', field, 
 				attcollation::int8 AS "collation"
 			FROM pg_attribute WHERE attrelid = t.typrelid AND attnum > 0 AND NOT attisdropped
 			UNION ALL SELECT 0, '', t.typbasetype::int8, t.typtypmod, t.typcollation::int8 WHERE t.typtype = 'd'
-			UNION ALL SELECT 0, '', rngsubtype::int8, -1, 0 FROM pg_range WHERE rngtypid = t.oid) part)
+			UNION ALL SELECT 0, '', rngsubtype::int8, -1, 0 FROM pg_range WHERE rngtypid = t.oid
+			UNION ALL SELECT 0, '', rngtypid::int8, -1, 0 FROM pg_range r
+			WHERE t.typtype = 'm' AND t.oid >= 16384 AND (to_jsonb(r) ->> 'rngmultitypid')::oid = t.oid) part)
 	) ORDER BY place), '[]')::text
 	FROM ROWS FROM (json_to_recordset($1::text::json) AS (field text, type oid, modifier int, "collation" oid))
 			WITH ORDINALITY u(field, type, modifier, "collation", place)
@@ -85,7 +88,8 @@ func (d *database) readDeclared(ctx context.Context, uses []typeUse) (all []tabl
 		return nil, err
 	}
 	for _, t := range found {
-		if t.Kind == tablesync.Domain || t.Kind == tablesync.Composite || t.Kind == tablesync.Range {
+		isMultirange := t.Kind == tablesync.Given && t.Uses != nil && t.Schema != "pg_catalog"
+		if t.Kind == tablesync.Domain || t.Kind == tablesync.Composite || t.Kind == tablesync.Range || isMultirange {
 			t.Parts, err = d.readDeclared(ctx, append([]typeUse{}, t.Uses...))
 		}
 		if err != nil {

@@ -107,27 +107,33 @@ func (d *database) describeSynced(ctx context.Context, entry *catalogTable, prot
 		return nil, nil, err
 	}
 	shape, err := t.SyncShape(func(i int) string { return t.columns[i].dataType.syncName() })
-	if err := cmp.Or(err, t.checkSyncedFields()); err != nil {
+	if err != nil {
 		return nil, nil, tablesync.Refusal{Reason: err}
 	}
-	return t, shape, d.declareTypes(ctx, t, shape)
+	if err := d.declareTypes(ctx, t, shape); err != nil {
+		return nil, nil, err
+	}
+	for _, c := range shape.Columns {
+		if name := findUnstableType(c.Declared); name != "" {
+			return nil, nil, tablesync.Refuse("%s has the type %s, whose values change without events: "+
+				"put it in column.exclude.list, or --exclude-columns", c.Name, name)
+		}
+	}
+	return t, shape, nil
 }
 
-func (t *table) checkSyncedFields() error {
-	const remedy = ": put it in column.exclude.list, or --exclude-columns"
-	for _, finding := range t.Findings {
-		if finding.Detail == core.NotMasked {
-			return errors.New(finding.Subject + " is no text column, so it cannot be masked" + remedy)
-		}
+// findUnstableType returns a type within another whose texts follow the catalog, or "".
+func findUnstableType(t *tablesync.Declared) (name string) {
+	if t == nil {
+		return ""
 	}
-	for _, i := range t.Fields {
-		name := strings.TrimRight(t.columns[i].dataType.syncName(), "[]")
-		if strings.HasPrefix(name, "reg") || name == "aclitem" {
-			return errors.New(t.columns[i].Name + " has the type " + name +
-				", whose values change without events" + remedy)
-		}
+	if t.Schema == "pg_catalog" && (strings.HasPrefix(t.Name, "reg") || t.Name == "aclitem") {
+		return t.Name
 	}
-	return nil
+	for i := range t.Parts {
+		name = cmp.Or(name, findUnstableType(&t.Parts[i]))
+	}
+	return name
 }
 
 // syncName returns the type's [tablesync.Column.Type].

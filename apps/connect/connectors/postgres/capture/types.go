@@ -29,6 +29,8 @@ type dataType struct {
 	// item is nil unless it is an array. delimiter separates its items.
 	item      *dataType
 	delimiter byte
+	// operators is the quoted schema of its comparisons, or empty if that is in the search path.
+	operators string
 }
 
 func integerCodec[N int16 | int32 | int64](physical connect.Type) codec {
