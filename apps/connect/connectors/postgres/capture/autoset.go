@@ -36,22 +36,28 @@ func parseIdentityRules(c connect.Config) (rules []identityRule, errs []error) {
 }
 
 // setIdentities gives each wanted table the replica identity of its first rule.
-func (d *database) setIdentities(ctx context.Context) error {
+func (d *database) setIdentities(ctx context.Context, p *publication, r recall) error {
 	if d.identities == nil {
 		return nil
 	}
-	catalog, err := d.readCatalog(ctx, "")
+	catalog, err := d.readCatalog(ctx, p.name)
 	if err != nil {
 		return err
 	}
-	for _, t := range d.choose(d.listTables(catalog, d.version, nil)) {
-		if at := slices.IndexFunc(d.identities, func(r identityRule) bool {
-			return r.tables.Match(t.String())
-		}); at >= 0 {
-			if err := d.setIdentity(ctx, t, d.identities[at]); err != nil {
+	for _, t := range d.choose(d.listTables(catalog, p, r)) {
+		if rule := d.identityRuleOf(t.catalogTable); rule != nil {
+			if err := d.setIdentity(ctx, t, *rule); err != nil {
 				return fmt.Errorf("%s cannot be applied to %s: %w", autosetSetting, t, err)
 			}
 		}
+	}
+	return nil
+}
+
+// identityRuleOf returns the first rule that matches a table, or nil.
+func (o *options) identityRuleOf(t *catalogTable) *identityRule {
+	if at := slices.IndexFunc(o.identities, func(r identityRule) bool { return r.tables.Match(t.String()) }); at >= 0 {
+		return &o.identities[at]
 	}
 	return nil
 }
@@ -71,7 +77,7 @@ func (d *database) setIdentity(ctx context.Context, t *listed, rule identityRule
 	table := t.quoted()
 	alter := "ALTER TABLE " + table + " REPLICA IDENTITY " + identity
 	if rule.kind != "FULL" { // the connector then moves a table without an identity to the twin
-		return d.exec(ctx, "SET LOCAL lock_timeout = '2s';"+alter)
+		return d.exec(ctx, "SET LOCAL lock_timeout = '2s'; SET LOCAL "+askedIdentitySetting+" = on;"+alter)
 	}
 	err = d.exec(ctx, "BEGIN; SET LOCAL lock_timeout = '2s'; LOCK ONLY "+table)
 	if err == nil {

@@ -27,8 +27,8 @@ type border struct {
 	Last []string `json:"last"`
 	// Ties is the number of rows with that hash that were read.
 	Ties int64 `json:"ties"`
-	// IsUnusable is set after the table has changed so that the border cannot be applied. The table is
-	// then read from its beginning.
+	// IsUnusable is set after the table has changed so that the border cannot be applied. The table
+	// is then read from its beginning.
 	IsUnusable bool `json:"void"`
 }
 

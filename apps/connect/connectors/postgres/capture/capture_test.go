@@ -29,7 +29,7 @@ const batchRecords = core.BatchRecords
 // TestCapture shares one server among all cases. Each has a database and a slot of its name.
 func TestCapture(t *testing.T) {
 	t.Parallel()
-	server := servers.StartPostgres(t, "autovacuum=off", "max_connections=400", "max_replication_slots=120",
+	server := servers.StartPostgres(t, "autovacuum=off", "max_connections=400", "max_replication_slots=140",
 		"max_wal_senders=120")
 	// The cases wait a lot, so -parallel would allow too few. Each keeps several of the server's
 	// processes busy, though, and all at once can starve a new connection until it times out.
@@ -60,12 +60,19 @@ func TestCapture(t *testing.T) {
 		"born": testNewTablesFromTheirFirstRow, "unprivileged": testNewTablesWithoutSuperuser,
 		"lateoutbox": testLateOutboxUnderTheShortName,
 		"nodata":     testNoDataReadsNoTable, "once": testNoTableIsReadTwice, "swapped": testSwappedOutbox,
-		"prepublished": testNewTablesOfAUsersPublication, "older": testOlderOffsetKeepsItsSnapshots,
+		"prepublished": testNewTablesOfAUsersPublication, "refilled": testGapsAreRepaired,
 		"corrected": testEarlyChangesAreCorrected, "writer": testEarlyWriterIsAwaited,
-		"early": testEarlyChangesUnderCrashes, "added": testTableAddedToTheListsIsNotRead,
+		"early": testEarlyChangesUnderCrashes, "added": testTableAddedToTheLists,
 		"ahead": testCorrectionAheadOfTheStream, "unsent": testUnsentValues,
 		"amid": testTableCreatedDuringASnapshot, "surrogate": testIncrementalWithoutPrimaryKey,
 		"autoset": testAutosetKeepsWrites, "domain": testUnvalidatedDomain,
+		"keyless": testKeylessTableGetsFull, "unkeyed": testDroppedKeyStaysWritable, "untriggered": testWithoutTrigger,
+		"outbox": testOutboxPublishesOnlyInserts, "mixed": testOutboxBesideOtherTables,
+		"refused":   testUncapturedTablesAreRefused,
+		"generated": testGeneratedColumns, "sought": testGeneratedColumnsAreLookedUp,
+		"derived":  testGeneratedFromSecrets,
+		"withheld": testExcludedTableIsRenamed, "repeats": testKeylessGapStops, "months": testIntervalWithMonths,
+		"operators": testOperatorsOutsideTheSearchPath, "upgraded": testUpgradeReadsNothing, "truncated": testTruncates,
 	} {
 		running.Go(func() error {
 			t.Run(name, func(t *testing.T) { run(newRig(t, server, name)) })
@@ -140,10 +147,15 @@ func (r *rig) value(query string) (text string) {
 
 func (r *rig) task(settings ...string) *connect.Task {
 	r.Helper()
-	known := append(Connector().Settings, connect.Setting{Name: "transforms.*"}, connect.Setting{Name: "key.converter"})
+	known := append(Connector().Settings, connect.Setting{Name: "transforms.*"}, connect.Setting{Name: "key.converter"},
+		connect.Setting{Name: "transforms", Kind: connect.List}, connect.Setting{Name: "predicates.*"},
+		connect.Setting{Name: connect.AcceptLossSetting})
 	config, err := r.java.NewConfig(known, connecttest.Settings(slices.Concat(r.settings, settings)...))
 	r.must(err)
-	return &connect.Task{Group: "group", Name: "shop", Count: 1, Config: config, Log: slog.New(slog.DiscardHandler), Directories: r.directories,
+	losses, err := connect.NewLosses(config)
+	r.must(err)
+	return &connect.Task{Losses: losses, Group: "group", Name: "shop", Count: 1, Config: config,
+		Log: slog.New(slog.DiscardHandler), Directories: r.directories,
 		Report: func(name, value string) { r.details.Store(name, value) }}
 }
 
@@ -284,10 +296,12 @@ func testStatus(r *rig) {
 	c.Await("the slot to pass the writes to another database", func() bool {
 		return r.value("SELECT confirmed_flush_lsn >= '"+end+"' FROM pg_replication_slots WHERE slot_name = 'status'") == "true"
 	})
-	facts, err := inspect(r.Context(), r.task())
+	task := r.task()
+	task.Group = r.value("SELECT substring(min(description), 'of (.*)/shop') FROM pg_description WHERE objoid >= 16384")
+	facts, err := inspect(r.Context(), task)
 	r.must(err)
 	r.equal(strings.Join(slices.Sorted(maps.Keys(facts)), ","),
-		"hint,publications,retained WAL,slot,unconfirmed WAL,while stopped")
+		"hint,publications,retained WAL,slot,unconfirmed WAL")
 	r.equal(facts["slot"], "status (active)")
 	r.contains(facts["hint"], "troupe connect delete shop --purge")
 
@@ -296,4 +310,5 @@ func testStatus(r *rig) {
 	r.must(c.Worker.Purge(r.Context(), "shop"))
 	r.equal(r.value("SELECT count(*) FROM pg_replication_slots WHERE database = 'status'"), "0")
 	r.equal(r.value("SELECT count(*) FROM pg_publication"), "0")
+	r.equal(r.value("SELECT count(*) FROM pg_event_trigger"), "0")
 }

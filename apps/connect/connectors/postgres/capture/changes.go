@@ -2,12 +2,11 @@ package capture
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/jackc/pglogrepl"
 
-	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // relation is a table as the stream has described it last.
@@ -74,7 +73,7 @@ func (r *stream) table(ctx context.Context, oid uint32) (_ *table, err error) {
 			return nil, err
 		}
 		r.tables.reportFindings(found.table)
-		if !hasRows && r.tables.publication.hasAllInserts {
+		if !hasRows && r.tables.publication.hasAllInserts && !r.options.wantsOnlyInserts(found.table.String()) {
 			r.tables.warnMissed(found.table.String(), earlyChanges)
 		}
 	}
@@ -105,15 +104,12 @@ func (r *stream) truncate(ctx context.Context, c *change) error {
 			b.Ties = 0
 		}
 		if !r.options.Skips("t") {
-			r.events.Add(&t.Table, "t", nil, nil, r.receiver.sourceAt(t, c.lsn))
+			if err := r.events.AddTruncate(ctx, r.task, &t.Table, r.receiver.sourceAt(t, c.lsn)); err != nil {
+				return err
+			}
 			continue
 		}
-		r.tables.truncates++
 		r.tables.noteStale(t.String(), "a truncate was skipped")
-		r.task.Log.Warn("a truncate is skipped: set skipped.operations=none to capture it", "table", t.String())
-		r.task.Report("skipped truncates",
-			fmt.Sprintf("%d, the last of %s: skipped.operations=none captures them", r.tables.truncates,
-				text.Escape(t.String())))
 	}
 	return nil
 }
@@ -128,6 +124,7 @@ func (r *stream) change(ctx context.Context, c *change) error {
 	if err := r.followPart(ctx, t, c.described); err != nil {
 		return err
 	}
+	t.widen(c)
 	kind, before, after := c.kind, c.before, c.after
 	r.window.note(r.transaction.id, t, before, after)
 	holder := r.transaction.claims.note(t, before, after)
@@ -152,13 +149,28 @@ func (r *stream) change(ctx context.Context, c *change) error {
 	if err != nil || (!hasOld && !hasNew) || isSkipped {
 		return err
 	}
-	source := r.receiver.sourceAt(t, c.lsn)
+	from, source := len(r.events.Records), r.receiver.sourceAt(t, c.lsn)
 	switch {
 	case !hasNew:
-		return r.release(ctx, t, old, holder, source)
+		err, after = r.release(ctx, t, old, holder, source), nil
 	case hasOld && (before == nil || !t.changesKey(before, after)):
-		return r.addUpdate(ctx, t, before, after, source)
+		err = r.addUpdate(ctx, t, before, after, source)
+	case hasOld:
+		err = r.addCreate(ctx, t, before, after, holder, source)
+	default:
+		err = r.addCreate(ctx, t, nil, after, holder, source)
 	}
+	if err != nil || t.unsent == nil {
+		return err
+	}
+	return r.sender.generated.note(ctx, r.transaction, t, r.events.Records[from:], before, after)
+}
+
+// addCreate adds the events of a row that appears under a key. before is nil unless it leaves
+// another.
+func (r *stream) addCreate(ctx context.Context, t *table, before, after []cell, holder holder,
+	source *connect.Struct) (err error) {
+	hasOld := before != nil
 	if err := r.complete(ctx, t, after); err != nil {
 		return err
 	}

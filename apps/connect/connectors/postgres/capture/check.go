@@ -41,14 +41,11 @@ func check(ctx context.Context, t *connect.Task) error {
 		if err != nil {
 			return err
 		}
-		l, err := d.list(ctx, p, false)
+		l, losses, err := d.findFirstLosses(ctx, p, recall{hasBegunAll: len(d.ownPositions()) > 0})
 		if err != nil {
 			return err
 		}
-		errs := slices.Concat(d.checkServer(ctx, p), d.checkMasks(ctx, l))
-		if !d.behavior.acceptsFaultyTables {
-			errs = slices.Concat(errs, d.checkTables(l), d.checkKeys(ctx, l))
-		}
+		errs := slices.Concat(d.checkServer(ctx, p), d.checkMasks(ctx, l), d.checkTables(l, losses), d.checkKeys(l))
 		if d.behavior.acceptsForeignReader && !strings.HasPrefix(s.application, "troupe ") {
 			s.process = 0
 		}
@@ -79,28 +76,20 @@ func (d *database) checkServer(ctx context.Context, p *publication) (errs []erro
 	return errs
 }
 
-// checkTables names the tables that table.include.list has by name, and that cannot be captured in
-// full. Those that only match an expression appear in the status.
-func (o *options) checkTables(l *listing) (errs []error) {
-	const setting = "table.include.list"
+// checkTables refuses losses, and the tables of table.include.list that the publication lacks.
+func (o *options) checkTables(l *listing, losses []connect.Loss) (errs []error) {
+	const setting, errorsMax = "table.include.list", 20
 	include := o.Tables.Include
-	for _, t := range sorted(l.captured) {
-		if include.Names(t.String()) && !t.isIdentified && !(o.Skips("u") && o.Skips("d")) {
-			cause := "has no primary key or replica identity: add a key"
-			if t.isDeferred() {
-				cause = "has a deferrable primary key, which cannot be a replica identity: make it NOT DEFERRABLE"
-			}
-			errs = append(errs, connect.Invalid(setting, "%s %s, run ALTER TABLE %s REPLICA IDENTITY FULL, "+
-				"or capture only inserts with skipped.operations=u,d", t, cause, t.quoted()))
-		}
-		if t.unsentKey != "" && !t.storesRows() && !o.Skips("d") {
-			errs = append(errs, connect.Invalid(setting, "%s, and do the same for each further partition", t.unsentKey))
+	for _, t := range l.uncaptured {
+		isWanted := (include.Names(t.String()) || len(l.captured) == 0) &&
+			o.Text("publication.autocreate.mode") != "no_tables"
+		if loss := t.uncapturedLoss(); isWanted && !slices.Contains(losses, loss) {
+			losses = append(losses, loss)
 		}
 	}
-	for _, t := range l.uncaptured {
-		isEmptyOnPurpose := o.Text("publication.autocreate.mode") == "no_tables"
-		if (include.Names(t.String()) || len(l.captured) == 0) && !isEmptyOnPurpose && len(errs) < 20 {
-			errs = append(errs, connect.Invalid(setting, "%s cannot be captured: %s", t, t.obstacle))
+	for _, loss := range losses {
+		if !o.Losses.Accepts(loss) && len(errs) < errorsMax {
+			errs = append(errs, connect.Invalid(setting, "%v", &connect.LossError{Loss: loss}))
 		}
 	}
 	lacksSchemas := include != nil && !slices.ContainsFunc(include, func(p pattern.Pattern) bool {
@@ -112,13 +101,13 @@ func (o *options) checkTables(l *listing) (errs []error) {
 	return errs
 }
 
-// checkMasks refuses masks that name a column which they cannot hide.
+// checkMasks refuses masks and exclusions that would let a value through.
 func (d *database) checkMasks(ctx context.Context, l *listing) (errs []error) {
 	for _, t := range sorted(l.captured) {
-		if !d.HasMasks() || len(d.nextExclusions(nil, t.names, t.Columns)) == 0 {
+		if len(d.nextExclusions(nil, t.names, t.Columns)) == 0 {
 			continue
 		}
-		columns, err := d.readColumns(ctx, t.OID, d.Bool("snapshot.generated.columns"))
+		columns, err := d.readColumns(ctx, t.OID, t.hasGenerated)
 		if err == nil {
 			_, err = d.newTable(ctx, t.OID, t.Schema, t.Name, columns, nil)
 		}
@@ -127,28 +116,15 @@ func (d *database) checkMasks(ctx context.Context, l *listing) (errs []error) {
 	return errs
 }
 
-// checkKeys refuses keys of message.key.columns that a delete would lack.
-func (d *database) checkKeys(ctx context.Context, l *listing) (errs []error) {
-	const setting = "message.key.columns"
-	for _, custom := range d.Keys {
-		for _, found := range sorted(l.captured) {
-			if !custom.Table.Match(found.String()) {
-				continue
-			}
-			columns, err := d.readColumns(ctx, found.OID, false)
-			if err != nil {
-				return append(errs, err)
-			}
-			t := bareTable(found.Schema, found.Name, columns)
+// checkKeys refuses names in message.key.columns that their table lacks.
+func (o *options) checkKeys(l *listing) (errs []error) {
+	for _, custom := range o.Keys {
+		for _, t := range sorted(l.captured) {
 			for _, p := range custom.Columns {
-				exists := slices.ContainsFunc(columns, func(c column) bool { return p.MatchString(c.Name) })
+				exists := slices.ContainsFunc(t.attributes, func(a attribute) bool { return p.MatchString(a.Name) })
 				if p.Name != "" && custom.Table.Names(t.String()) && !exists {
-					errs = append(errs, connect.Invalid(setting, "%s has no column %s", t, p.Name))
+					errs = append(errs, connect.Invalid("message.key.columns", "%s has no column %s", t, p.Name))
 				}
-			}
-			if found.isIdentified && !t.identifies(d.keyOf(t)) && !d.Skips("d") {
-				errs = append(errs, connect.Invalid(setting, "PostgreSQL does not send this key with a delete: run ALTER TABLE %s "+
-					"REPLICA IDENTITY FULL", quote(t.Schema, t.Name)))
 			}
 		}
 	}
@@ -208,7 +184,7 @@ func (d *database) addSideEffects(ctx context.Context, facts map[string]string, 
 	if publications != "" {
 		facts["publications"] = publications
 	}
-	if publications != "" && !(hasTrigger && tablesync.IsOn(d.Config)) {
+	if publications != "" && !hasTrigger && (tablesync.IsOn(d.Config) || !d.wantsOnlyInserts("")) {
 		facts["while stopped"] = "if a captured table loses its primary key, PostgreSQL refuses its updates and " +
 			"deletes until the connector runs again: give it REPLICA IDENTITY FULL first"
 		if d.version >= generatedVersion {

@@ -40,7 +40,10 @@ func (c *chunk) apply(t *table, before, after []cell) bool {
 		isSame) {
 		return false
 	}
-	if t.uniqueness == uniqueAtCommit && !c.MayRepeatKeys {
+	if t.unsent != nil && (c.MayRepeatKeys || (after != nil && t.lacksValues(after))) {
+		return false // the change has no generated values yet
+	}
+	if (t.uniqueness == uniqueAtCommit || t.unsent != nil) && !c.MayRepeatKeys {
 		c.Remove(&c.table.Table, before, after)
 	} else {
 		c.Apply(&c.table.Table, before, after)
@@ -80,7 +83,7 @@ func (r *stream) beginChunk(ctx context.Context, l *listed) (c *chunk, err error
 	c = &chunk{}
 	c.horizon, err = r.db.readHorizon(ctx)
 	if err == nil {
-		c.table, _, err = r.db.lock(ctx, l, r.at.Layouts[l.OID].Excluded, r.db.streamsGenerated(l))
+		c.table, _, err = r.db.lock(ctx, l, r.at.Layouts[l.OID].Excluded, l.hasGenerated)
 	}
 	if err != nil {
 		return nil, err
@@ -152,19 +155,4 @@ func (r *stream) fillChunk(ctx context.Context, c *chunk, l *listed, condition s
 	}
 	r.window.limit = max(min(limit, c.Len())/8, 1)
 	return errStale
-}
-
-// streamsGenerated reports whether a table's changes have its generated columns.
-func (d *database) streamsGenerated(l *listed) bool {
-	const versionMin = 180000
-	return d.version >= versionMin && slices.ContainsFunc(l.attributes, func(a attribute) bool { return slices.Contains(l.columns, a.Generated) })
-}
-
-func (d *database) unsentColumns(l *listed) (names []string) {
-	for _, a := range l.attributes {
-		if a.Generated != "" && a.Type != 0 && d.AllowsColumn(l.names, a.Generated) && !d.streamsGenerated(l) {
-			names = append(names, l.String()+"."+a.Generated)
-		}
-	}
-	return names
 }

@@ -30,7 +30,9 @@ type column struct {
 	// unique is its place in the first unique index, by name.
 	unique                  int
 	isRequired, isGenerated bool
-	// defaultSQL is the expression of its default, or empty.
+	// isComputable is set for a generated column whose expression runs no code of a user.
+	isComputable bool
+	// defaultSQL is the expression of its default or its generated value, or empty.
 	defaultSQL string
 	// cast gives a parameter the column's base type and collation.
 	cast string

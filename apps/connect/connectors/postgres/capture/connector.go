@@ -60,15 +60,19 @@ func settings() []connect.Setting {
 }
 
 func snapshotSettings() []connect.Setting {
+	const onWithOutbox = "An outbox turns it on by default."
 	return []connect.Setting{
-		core.Toggle("snapshot.generated.columns", "false", "Whether the rows of a snapshot have generated columns, which changes lack."),
+		core.Toggle(generatedSetting, "true", "Whether snapshots and changes have generated columns."),
 		core.Toggle(gapsSetting, "true",
-			"Whether a table is read whenever its topic may lack changes, in every snapshot.mode."),
+			"Whether a table is read whenever its topic may lack changes, in every snapshot.mode. "+
+				"By default, an outbox is not."),
+		{Name: renamedSetting, Doc: "Expressions for each SCHEMA.TABLE to capture although it was excluded under another name."},
 		{Name: allowedSetting,
 			Doc: "Expressions for each SCHEMA.TABLE.COLUMN to sync although it resembles an excluded or masked column."},
-		core.Toggle("stream.new.tables", "false", "Whether new tables are streamed from their creation on, where the publication allows it."),
+		core.Toggle("stream.new.tables", "false",
+			"Whether new tables are streamed from their creation on, where the publication allows it. "+onWithOutbox),
 		core.Toggle("publication.all.inserts", "false",
-			"Whether a superuser's first start also publishes the inserts of all tables, for stream.new.tables."),
+			"Whether a superuser's first start also publishes the inserts of all tables, for stream.new.tables. "+onWithOutbox),
 	}
 }
 

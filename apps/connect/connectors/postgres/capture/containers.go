@@ -37,6 +37,7 @@ func cutItem(text, ends string) (item string, isNull bool, rest string) {
 func arrayCodec(item codec, t *dataType) codec {
 	ends := string(t.delimiter) + "}"
 	c := core.NewCodec(connect.TypeArray, "", func(text string) (any, bool) {
+		misfit := core.Inexact{Text: text}
 		bounds, text, _ := strings.Cut(text, "{")
 		items, isExact := []any{}, bounds == "" && !strings.HasPrefix(text, "{")
 		for text != "" {
@@ -48,11 +49,19 @@ func arrayCodec(item codec, t *dataType) codec {
 			var value any
 			if !isNull {
 				decoded, isItemExact := item.Decode(part)
+				if v, isMisfit := decoded.(core.Inexact); isMisfit {
+					decoded, isItemExact, misfit.Cause = v.Value, true, v.Cause
+				}
 				value, isExact = decoded, isExact && isItemExact
 			} else if !item.Optional {
 				return nil, false
 			}
 			items, text = append(items, value), rest
+		}
+		if misfit.Cause != "" {
+			misfit.Value = items
+			misfit.OmitsHeader = isExact
+			return misfit, false
 		}
 		return items, isExact
 	})

@@ -49,7 +49,7 @@ func testMissingDeletes(r *rig) {
 	r.stop()
 	r.exec("ALTER PUBLICATION dbz_publication DROP TABLE a", "DELETE FROM a WHERE id = 2", "ALTER PUBLICATION dbz_publication ADD TABLE a",
 		"DROP TABLE b", "TRUNCATE p1")
-	r.start("snapshot.mode=initial", "table.exclude.list=public.c")
+	r.start("skipped.operations=t", "snapshot.mode=initial", "table.exclude.list=public.c")
 	r.expect(r.take(1), "a r {id:1} null {id:1}")
 	r.stop()
 	r.details.Clear()
@@ -65,7 +65,7 @@ func testRenames(r *rig) {
 	r.start()
 	r.take(2)
 	r.exec("ALTER TABLE a RENAME TO old; ALTER TABLE fresh RENAME TO a")
-	r.expect(r.take(2), "a r {id:2} null {id:2}", "old r {id:1} null {id:1}")
+	r.expect(r.take(3), truncated("a"), "a r {id:2} null {id:2}", "old r {id:1} null {id:1}")
 	r.contains(r.detail("missing deletes"), "public.a (renamed)")
 	r.stop()
 	r.exec("INSERT INTO a VALUES (3)")
@@ -242,7 +242,7 @@ func testCompactedTopic(r *rig) {
 
 func testStreamPassesALockedTable(r *rig) {
 	r.exec("CREATE TABLE a (id serial PRIMARY KEY, n int DEFAULT 3, g int GENERATED ALWAYS AS (n + 1) STORED); INSERT INTO a VALUES (1)")
-	r.start()
+	r.start("column.exclude.list=public.a.g")
 	r.take(1)
 	r.drain()
 	r.stop()

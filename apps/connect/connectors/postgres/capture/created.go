@@ -16,14 +16,13 @@ import (
 
 func (s *tableState) streamsNewTables() bool {
 	p := s.publication
-	return s.options.Bool("stream.new.tables") &&
-		(p.isAllTables || p.hasAllInserts || (s.readsOnce && !s.options.manages(p)))
+	return s.options.wantsFirstChanges() && (p.isAllTables || p.hasAllInserts || !s.options.manages(p))
 }
 
 func (o *options) wantsAllInserts(p *publication) bool {
 	isImplied := o.behavior.publishesAllInserts && o.Text("publication.autocreate.mode") == "all_tables"
-	isAsked := isImplied || o.Bool("publication.all.inserts")
-	return isAsked && o.manages(p) && o.Bool("stream.new.tables") && o.Text("snapshot.mode") != "initial_only"
+	isAsked := isImplied || o.isOnForOutbox("publication.all.inserts")
+	return isAsked && o.manages(p) && o.wantsFirstChanges() && o.Text("snapshot.mode") != "initial_only"
 }
 
 // createAllInserts creates that publication if the user may. It does so only before the others,
@@ -37,13 +36,22 @@ func (d *database) createAllInserts(ctx context.Context, p *publication) error {
 	if exists || !p.isMissing || !d.wantsAllInserts(p) {
 		return nil
 	}
-	err := d.exec(ctx, "CREATE PUBLICATION "+quote(name)+" FOR ALL TABLES WITH (publish = 'insert');"+
-		markSQL(name, d.mark()))
+	err := d.exec(ctx, "CREATE PUBLICATION "+quote(name)+" FOR ALL TABLES WITH ("+p.generatedOption()+
+		"publish = 'insert');"+markSQL(name, d.mark()))
 	p.hasAllInserts = err == nil
 	if postgres.SQLState(err) == noPrivilege {
 		return nil
 	}
 	return err
+}
+
+// mayCreateAllInserts tries it, since providers give that right to other roles than superusers.
+func (d *database) mayCreateAllInserts(ctx context.Context) (bool, error) {
+	err := d.exec(ctx, "BEGIN; CREATE PUBLICATION "+quote(d.ledgerName()+"_trial")+" FOR ALL TABLES WITH (publish = '')")
+	if err != nil && postgres.SQLState(err) == "" {
+		return false, err
+	}
+	return err == nil, d.exec(ctx, "ROLLBACK")
 }
 
 // isUnused reports whether a table is known never to have had a row: its first file is empty, and
@@ -89,7 +97,7 @@ func (s *tableState) noteNewest(oid uint32) {
 }
 
 func (s *tableState) isNewTable(oid uint32) bool {
-	return s.at.Newest != 0 && oid > s.at.Newest && (s.readsOnce || s.options.behavior.reportsGaps || !s.at.IsSnapshot)
+	return s.at.Newest != 0 && oid > s.at.Newest
 }
 
 func (l *listing) newest() (newest uint32) {
@@ -103,8 +111,8 @@ func (l *listing) newest() (newest uint32) {
 // change is passed over.
 func (r *stream) awaitNewTable(ctx context.Context, found *relation) error {
 	d := found.described
-	mayHaveJoined := r.tables.readsOnce && !r.tables.hasRows(d.RelationID) &&
-		r.options.captures(d.Namespace, d.RelationName)
+	mayHaveJoined := !r.tables.hasRows(d.RelationID) && r.options.captures(d.Namespace, d.RelationName) &&
+		r.options.readsOnce(d.Namespace+"."+d.RelationName)
 	if !mayHaveJoined && !r.tables.isNewTable(d.RelationID) {
 		return nil
 	}
@@ -138,8 +146,12 @@ func (r *stream) isGoneUnseen(d *pglogrepl.RelationMessage) bool {
 	l := r.tables.listing.Load()
 	t := l.all[d.RelationID]
 	isGone := t == nil
-	if !isGone && r.tables.readsOnce && (t.Name != d.RelationName || t.Schema != d.Namespace) {
+	if _, wasExcluded := l.recall.excluded[d.RelationID]; wasExcluded && (isGone || t.isWithheld) {
+		return false
+	}
+	if !isGone && (t.Name != d.RelationName || t.Schema != d.Namespace) &&
+		r.options.readsOnce(d.Namespace+"."+d.RelationName) {
 		isGone = l.captured[t.OID] == nil
 	}
-	return isGone && l.horizon.has(r.transaction.id) && r.options.Bool("stream.new.tables")
+	return isGone && l.horizon.has(r.transaction.id) && r.options.wantsFirstChanges()
 }

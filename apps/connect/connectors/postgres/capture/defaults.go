@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 
+	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -25,6 +26,9 @@ func (c *column) defaultValue() any {
 		text = *c.Codec.Zero
 	}
 	value, _ := c.Codec.Decode(text)
+	if misfit, is := value.(core.Inexact); is {
+		return misfit.Value
+	}
 	return value
 }
 

@@ -134,6 +134,7 @@ func (r *stream) replay(ctx context.Context, c *change) error {
 	}
 	t, err := r.table(ctx, c.table)
 	if t != nil {
+		t.widen(c)
 		r.transaction.claims.note(t, c.before, c.after)
 	}
 	return err

@@ -23,10 +23,9 @@
 //   - "history": The last transaction, which a new task expects to receive again. Changing "lsn"
 //     voids it.
 //   - all_inserts, all_inserts_history: Whether NAME_all is read, and the "history" in that case.
-//   - reads_once, former_tables: Whether snapshot.after.gaps is off by default on Troupe 0.5.0, and
-//     the tables that have left their topics.
-//   - early_tables, "lists", added_tables: The new tables being corrected, the last lists, and the
-//     tables that those added.
+//   - former_tables, excluded_tables: The tables that have left their topics, and those that an
+//     exclude list has matched.
+//   - early_tables: The new tables being corrected.
 //   - "sync", "guards": With table.sync: the version of the publication, and the protected columns.
 //   - "requests": The snapshots that signals asked for, and their progress.
 //   - "inherited", only_deletes: The state while a slot is taken over.

@@ -84,7 +84,7 @@ func (c *comparison) forgetTable(oid uint32) {
 
 // isComparable reports whether the early changes of a new table are wanted and can be made up for.
 func (t *listed) isComparable(o *options) bool {
-	return t.isIdentified && t.hasKey() && !o.Skips("c") && (!o.Skips("u") || !o.Skips("d"))
+	return t.publishesUpdates() && t.hasKey() && !o.Skips("c")
 }
 
 // pollWriters sets a table's horizon if the writers that the first call has found have ended. ALTER
@@ -131,7 +131,11 @@ func (c *comparison) noteEarlyInsert(ctx context.Context, r *stream, m *change) 
 		}
 	}
 	if isEarly && (horizon{e.Next, e.Running}).has(r.transaction.id) {
-		insert := earlyInsert{t, slices.Clone(m.after), r.receiver.sourceAt(t, m.lsn), len(r.events.Records)}
+		row := m.after // a widened row is a copy, and gets its generated values before the comparison
+		if t.unsent == nil {
+			row = slices.Clone(row)
+		}
+		insert := earlyInsert{t, row, r.receiver.sourceAt(t, m.lsn), len(r.events.Records)}
 		c.inserts = append(c.inserts, insert)
 	}
 	return nil
@@ -183,8 +187,8 @@ func (c *comparison) endComparison(ctx context.Context, r *stream, oid uint32) e
 
 var errOtherKey = errors.New("its key has changed")
 
-// readPresent calls read with a table as it is now, and a query for its rows. It reports a table
-// that cannot be compared any more.
+// readPresent calls read with a table as it is now, and a query for its rows. A table that cannot
+// be compared any more is read instead.
 func (c *comparison) readPresent(ctx context.Context, oid uint32, read func(now *table, query rowQuery) error) error {
 	const undefinedColumn = "42703"
 	for {
@@ -192,7 +196,7 @@ func (c *comparison) readPresent(ctx context.Context, oid uint32, read func(now 
 		if l == nil || !l.hasKey() {
 			break
 		}
-		now, _, err := c.db.lock(ctx, l, c.at.Layouts[oid].Excluded, false)
+		now, _, err := c.db.lock(ctx, l, c.at.Layouts[oid].Excluded, l.hasGenerated)
 		if err == nil && now.ownKey() == nil {
 			break
 		}
@@ -213,7 +217,11 @@ func (c *comparison) readPresent(ctx context.Context, oid uint32, read func(now 
 			return context.Cause(ctx)
 		}
 	}
-	c.tables.warnMissed(c.at.knownName(oid), earlyChanges)
+	if t := c.tables.compared.captured[oid]; t != nil {
+		c.tables.repair(t, earlyChanges)
+	} else {
+		c.tables.warnMissed(c.at.knownName(oid), earlyChanges)
+	}
 	c.forgetTable(oid)
 	return nil
 }

@@ -37,9 +37,7 @@ func testEarlyChangesAreCorrected(r *rig) {
 
 	r.whileStopped("CREATE TABLE bare AS SELECT 1 AS n; ALTER TABLE bare REPLICA IDENTITY FULL",
 		"CREATE TABLE rekeyed"+keyed+"; INSERT INTO rekeyed VALUES (1); ALTER TABLE rekeyed RENAME id TO other")
-	r.expect(r.drainEarly(), "bare c null null {n:1}", created("rekeyed", 1))
-	r.contains(r.detail("missing changes"), "public.bare (any updates and deletes")
-	r.contains(r.detail("missing changes"), "public.rekeyed (any updates and deletes")
+	r.expect(r.take(3), created("rekeyed", 1), "bare r null null {n:1}", "rekeyed r {other:1} null {other:1}")
 }
 
 func testEarlyWriterIsAwaited(r *rig) {
@@ -76,19 +74,18 @@ func testEarlyChangesUnderCrashes(r *rig) {
 		r.value(`SELECT string_agg(to_json(a)::text, '' ORDER BY to_json(a)::text COLLATE "C") FROM a`))
 }
 
-func testTableAddedToTheListsIsNotRead(r *rig) {
+func testTableAddedToTheLists(r *rig) {
 	r.exec("CREATE TABLE a AS SELECT 1 AS id; CREATE TABLE b AS TABLE a; CREATE TABLE c AS TABLE a",
 		"CREATE PUBLICATION p FOR TABLE a, c")
 	r.startDebezium("publication.name=p", "table.include.list=public.none")
 	r.drain()
 	r.start("table.include.list=public.[ab]")
-	r.expectOnly()
+	r.expect(r.take(1), "a r null null {id:1}")
 	r.whileStopped("ALTER PUBLICATION p ADD TABLE b; INSERT INTO a VALUES (2); INSERT INTO b VALUES (2)")
-	r.expectOnly("a c null null {id:2}", "b c null null {id:2}")
-	r.contains(r.detail("missing changes"), "public.a (its rows from before it was added to the lists")
-	r.contains(r.detail("missing changes"), "public.b (its rows from before it was added to the lists")
-	r.start("table.include.list=public.[abc]", "snapshot.after.gaps=true")
-	r.expectOnly("c r null null {id:1}")
+	r.expect(r.take(3), "a c null null {id:2}", "b r null null {id:1}", "b r null null {id:2}")
+	r.start("table.include.list=public.[abc]", readsOnce, "snapshot.mode=no_data")
+	r.expectOnly()
+	r.contains(r.detail("missing changes"), "public.c (any changes from before it joined")
 }
 
 // testCorrectionAheadOfTheStream has a row deleted by a correction before its update is streamed.

@@ -52,7 +52,7 @@ func testTypes(r *rig) {
 		CREATE DOMAIN price AS numeric(6, 2); CREATE TABLE kinds (`+strings.Join(columns, ",")+")", insert,
 		`CREATE TABLE modes (id serial PRIMARY KEY, n numeric(4, 2) DEFAULT 1.5, t timestamp DEFAULT '1970-01-01 00:00:01.0005',
 			i interval DEFAULT '1 mon -1.5 s', b bytea DEFAULT '\xfbff', h hstore DEFAULT 'a=>1', s text DEFAULT 'it''s')`)
-	r.start()
+	r.start("exact.value.headers=false")
 	records := r.drain()
 	r.exec(insert)
 	for _, record := range append(records, r.take(1)...) {
@@ -104,12 +104,12 @@ func testChanges(r *rig) {
 		`INSERT INTO "odd näme" VALUES (3, 4, NULL)`,
 		`ALTER TABLE "odd näme" DROP c`, "TRUNCATE notes", "INSERT INTO full_rows VALUES (1, 'k')", "UPDATE full_rows SET a = 2",
 		"DELETE FROM full_rows")
-	r.start("tombstones.on.delete=false")
+	r.start("tombstones.on.delete=false", "skipped.operations=t")
 	r.expect(r.take(7), "odd_n_me c {b:2,a:1} null {a:1,b:2}", "odd_n_me c {b:4,a:3} null {a:3,b:4,c:null}",
 		"full_rows c {b:k} null {a:1,b:k}", "full_rows u {b:k} {a:1,b:k} {a:2,b:k}", "full_rows d {b:k} {a:2,b:k} null",
 		"odd_n_me r {b:2,a:1} null {a:1,b:2}", "odd_n_me r {b:4,a:3} null {a:3,b:4}")
 	r.expect(r.drain())
-	r.contains(r.detail("skipped truncates"), "1, the last of public.notes")
+	r.contains(r.detail("missing deletes"), "public.notes (a truncate was skipped)")
 
 	r.start("skipped.operations=c")
 	r.exec("INSERT INTO notes VALUES (1)", "TRUNCATE notes")
@@ -129,7 +129,8 @@ func testDebezium(r *rig) {
 	}
 	run("schema.sql")
 	c := connecttest.Start(r.T, Connector())
-	c.Put("shop", append(r.workerSettings(), "skipped.operations=none", "key.converter=JsonConverter", "value.converter=JsonConverter")...)
+	c.Put("shop", append(r.workerSettings(), "snapshot.added.defaults=false", "exact.value.headers=false",
+		"key.converter=JsonConverter", "value.converter=JsonConverter")...)
 	c.AwaitValues("shop.public.kinds", 2)
 	run("changes.sql")
 	c.AwaitValues("shop.public.notes_full", 4)

@@ -7,7 +7,9 @@ import (
 	"slices"
 
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
+	"github.com/troupe-broker/troupe/apps/connect/tables/tablesync"
 	"github.com/troupe-broker/troupe/internal/format/pattern"
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // column.exclude.list and masks keep secrets out of topics. So they hold for a table's partitions
@@ -137,5 +139,22 @@ func (d *database) chooseFields(ctx context.Context, t *table, known exclusions)
 	for _, i := range t.Fields {
 		err = cmp.Or(err, d.ApplyMask(&t.Table, i, fullNames[i]))
 	}
-	return err
+	return cmp.Or(err, d.checkExcludedInputs(t, fullNames))
+}
+
+// checkExcludedInputs refuses a generated column that could show the values of an excluded one.
+func (o *options) checkExcludedInputs(t *table, fullNames [][]string) error {
+	if !o.Bool("strict.masks") || tablesync.IsOn(o.Config) {
+		return nil
+	}
+	for _, i := range t.Fields {
+		for _, input := range t.columns[i].Inputs {
+			at := findColumn(t.columns, input)
+			if at >= 0 && slices.ContainsFunc(fullNames[at], o.Columns.Exclude.Match) && !t.columns[i].IsMasked() {
+				return connect.Invalid("column.exclude.list", "%s.%s is computed from the excluded column %s: "+
+					"exclude or mask it too, or let it through with strict.masks=false", t, t.columns[i].Name, input)
+			}
+		}
+	}
+	return nil
 }

@@ -51,3 +51,19 @@ func testExcludedForAWhile(r *rig) {
 	r.expect(r.take(1), "a r {id:1} null {id:1,v:new}")
 	r.contains(r.detail("altered columns"), "public.a (v was left out so far; read again)")
 }
+
+func testExcludedTableIsRenamed(r *rig) {
+	r.exec("CREATE TABLE secret_a"+keyed+"; CREATE TABLE secret_b"+keyed+"; CREATE TABLE secret_c"+keyed,
+		"CREATE TABLE a"+keyed+"; INSERT INTO secret_a VALUES (1); INSERT INTO secret_b VALUES (2)",
+		"CREATE PUBLICATION dbz_publication FOR ALL TABLES")
+	r.startDebezium("table.exclude.list=public.secret.*")
+	r.drain()
+	r.whileStopped("ALTER TABLE secret_b RENAME TO b; INSERT INTO b VALUES (3)",
+		"ALTER TABLE secret_c RENAME TO c; INSERT INTO c VALUES (4); DROP TABLE c")
+	r.expectOnly()
+	r.contains(r.detail(withheldDetail), "public.b (was public.secret_b)")
+	r.exec("DROP TABLE a; ALTER TABLE secret_a RENAME TO a") // it has been prepared to replace a
+	r.expect(r.take(2), "a t null null null", "a r {id:1} null {id:1}")
+	r.start(renamedSetting + "=public.b")
+	r.expect(r.take(2), "b r {id:2} null {id:2}", "b r {id:3} null {id:3}")
+}

@@ -1,15 +1,18 @@
 package capture
 
 import (
+	"cmp"
 	"slices"
 
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 	"github.com/troupe-broker/troupe/apps/connect/tables/tablestatus"
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // A topic can lack changes if its table joins the capture late, or is not published for a while.
-// With snapshot.after.gaps, the table is then read. Without it, a table is read at most once, and
-// only if snapshot.mode applies to it, since an outbox would repeat its events. Gaps are reported.
+// The table is then read, after a truncate if its topic has rows that may be gone. An outbox would
+// repeat its events, so it is read at most once, and only if snapshot.mode applies to it. The same
+// goes for all tables with snapshot.after.gaps=false. Their gaps are reported.
 
 const gapsSetting = "snapshot.after.gaps"
 
@@ -32,24 +35,29 @@ func withFormer(old []formerTable, added formerTable, l *listing) (all []formerT
 	return append(all, added)
 }
 
-// chooseGapRule sets readsOnce, and notes its default in the position.
-func (s *tableState) chooseGapRule() {
-	s.readsOnce = !s.options.Bool(gapsSetting)
-	if !s.options.Has(gapsSetting) {
-		s.at.ReadsOnce = s.readsOnce
-	} else if s.at.Tables == nil {
-		s.at.ReadsOnce = s.options.behavior.reportsGaps
+func (o *options) readsOnce(table string) bool {
+	if o.Has(gapsSetting) {
+		return !o.Bool(gapsSetting)
 	}
+	return o.IsOutbox(table)
 }
 
 // admit decides on the captured tables that are unread. Each is streamed from now on, or is left
-// for a snapshot.
+// for a snapshot, or both.
 func (s *tableState) admit(l *listing) {
 	for oid, t := range l.captured {
 		if s.hasRows(oid) {
 			continue
 		}
-		isStreamed, missed := s.admission(t)
+		readsOnce := s.options.readsOnce(t.String())
+		isStreamed, missed := s.admission(t, readsOnce)
+		if t.isWhole {
+			missed = ""
+		}
+		needsReading := isStreamed && !readsOnce && (missed != "" || s.isSuccessor(t))
+		if needsReading && !t.hasKey() {
+			continue // its streamed rows would repeat
+		}
 		if isStreamed {
 			s.setRead(oid, t.membership)
 		}
@@ -57,44 +65,91 @@ func (s *tableState) admit(l *listing) {
 			// An attached partition, or SET LOGGED, brings rows without inserts.
 			s.at.setEarly(oid, &earlyTable{Differs: t.File != oid})
 		}
-		if missed != "" && !t.isWhole && (s.options.behavior.reportsGaps || s.readsOnce) {
+		if needsReading {
+			s.repair(t, missed)
+		} else if missed != "" && (readsOnce || s.options.wantsFirstChanges()) {
 			s.warnMissed(t.String(), missed)
 		}
 	}
 	s.noteNewest(l.newest())
 }
 
-// admission reports whether an unread table goes without a snapshot, and what its topic then lacks.
-func (s *tableState) admission(t *listed) (isStreamed bool, missed string) {
+// admission reports whether an unread table is streamed at once, and what its topic then lacks.
+func (s *tableState) admission(t *listed, readsOnce bool) (isStreamed bool, missed string) {
 	p, isNew := s.publication, s.isNewTable(t.OID)
 	_, isKnown := s.at.Known[t.OID]
 	switch {
 	case isNew && p.isAllTables:
 		return true, ""
-	case isNew && p.hasAllInserts && !t.storesRows() && t.isComparable(s.options):
+	case isNew && p.hasAllInserts && !t.storesRows() && (t.isComparable(s.options) || t.isInsertsOnly):
 		return true, "the rows of any partition that was gone before the connector saw the new table"
 	case isNew && p.hasAllInserts && !t.storesRows():
 		return true, earlyChanges + ", and the rows of any partition that was gone by then"
-	case isNew && p.hasAllInserts && (t.isComparable(s.options) || !t.isIdentified ||
-		(s.options.Skips("u") && s.options.Skips("d"))):
+	case isNew && p.hasAllInserts && (t.isComparable(s.options) || !t.publishesUpdates()):
 		return true, ""
 	case isNew && p.hasAllInserts:
 		return true, earlyChanges
 	case isNew && (t.membership == 0 || !s.options.extends(p)):
 		return true, "any changes from before the new table was published"
-	case s.readsOnce && !s.options.isSnapshotted(t):
+	case readsOnce && !s.options.isSnapshotted(t):
 		return true, "any changes from before it joined the capture, since snapshot.mode does not read it"
 	case isKnown && s.at.IsSnapshot:
 		return false, ""
-	case s.readsOnce && s.wasCaptured(t):
+	case readsOnce && s.wasCaptured(t):
 		return true, "any changes from before it returned to the capture, or took another table's place"
-	case s.readsOnce && !s.rereadsAll && !s.at.IsSnapshot && slices.Contains(s.at.Added, t.OID):
-		return true, "its rows from before it was added to the lists; " + gapsSetting + "=true reads tables added later"
 	case isKnown || s.firstTables[t.OID] != nil:
 		return false, ""
 	}
 	return false, "it has joined the capture late, so its snapshot lacks any rows that were deleted by then"
 }
+
+// repair has a streamed table read, since its topic lacks changes.
+func (s *tableState) repair(t *listed, missed string) {
+	switch {
+	case s.options.readsOnce(t.String()):
+		s.warnMissed(t.String(), missed)
+	case t.hasKey():
+		l := s.at.Layouts[t.OID]
+		l.IsAltered = true
+		l.IsPartial = true
+		s.setLayout(t.OID, l)
+	default:
+		s.stop(s.options.Losses.Check(connect.Loss{Table: t.String(),
+			Cause: "its topic lacks " + missed + ", and it has no key by which to read it again"}))
+		s.warnMissed(t.String(), missed)
+	}
+}
+
+// refill prepares the reading of a table into a topic that has earlier rows, which may be gone.
+func (s *tableState) refill(t *listed) {
+	name := t.String()
+	isEarlier := func(f formerTable) bool { return f.Name == name }
+	if !slices.ContainsFunc(s.at.Former, isEarlier) || s.options.readsOnce(name) {
+		return
+	}
+	s.at.Former = slices.DeleteFunc(slices.Clone(s.at.Former), isEarlier)
+	if !t.hasKey() {
+		s.stop(s.options.Losses.Check(connect.Loss{Table: name, Remedy: "add a primary key",
+			Cause: "it must be read again, and without a key its copies would get their rows twice"}))
+		return
+	}
+	if s.options.Skips("t") || s.options.Skips("d") || s.hasCompactedTopic(t) {
+		return // "missing deletes" names it
+	}
+	l := s.at.Layouts[t.OID]
+	l.BeginsWithTruncate = true
+	l.IsPartial = l.IsReading
+	s.setLayout(t.OID, l)
+}
+
+func (s *tableState) hasCompactedTopic(t *listed) bool {
+	isCompacted, err := s.isCompacted(s.options.TopicName(s.options.Prefix, t.Schema, t.Name))
+	s.stop(err)
+	return isCompacted
+}
+
+// stop keeps the first failure. It ignores nil.
+func (s *tableState) stop(err error) { s.failure = cmp.Or(s.failure, err) }
 
 // wasCaptured reports whether topics may have the rows of an unread table: from itself, from its
 // partitions or their table, or from a table that it replaces.
@@ -119,41 +174,42 @@ func (s *tableState) isSuccessor(t *listed) bool {
 	return slices.ContainsFunc(s.at.Former, func(f formerTable) bool { return f.OID != t.OID && f.Name == name })
 }
 
-// passGaps reports the tables whose changes may have gone unpublished, and has them continue
-// without a snapshot.
+// passGaps reports the tables that are read once and whose changes may have gone unpublished. They
+// continue without a snapshot.
 func (s *tableState) passGaps(l *listing) {
 	const unpublished = "only if the publication has left out changes when it was altered"
-	if !s.readsOnce {
-		// In edition 0.4, too, a publication's options do not override no_data.
-		if s.options.behavior.reportsGaps && !s.options.Has(gapsSetting) && !s.options.ReadsRows() {
-			for _, t := range l.captured {
-				if s.at.Published.isRevised(t.publication, l.published) {
-					s.warnMissed(t.String(), unpublished)
-				}
-			}
-			s.at.Published.Revisions = l.published.Revisions
-		}
-		return
-	}
 	pass := func(old membership, t *listed) {
 		if !t.isWhole {
 			s.warnInsertsOnly(old, t)
 		}
-		if s.isInterrupted(t, l) || (!continues(old, t) && (old < 0) == (t.membership < 0)) {
-			s.warnMissed(t.String(), unpublished)
+		note := core.Note{Detail: tablestatus.MissingChanges, Table: t.String(), Cause: unpublished}
+		if (s.isInterrupted(t, l) || (!continues(old, t) && (old < 0) == (t.membership < 0))) && !s.at.Notes.Has(note) {
+			s.at.Notes.Warn(s.task, note)
 		}
 	}
+	awaitsReading := false
 	for oid, t := range l.captured {
-		if old, isRead := s.read[oid]; isRead && (old != t.membership || s.isInterrupted(t, l)) {
+		old, isRead := s.read[oid]
+		isPartlyRead := s.at.ReadUpTo != nil && s.at.ReadUpTo.Table == oid
+		if !isPartlyRead && (!isRead || (old == t.membership && !s.isInterrupted(t, l))) {
+			continue
+		}
+		if !s.options.readsOnce(t.String()) {
+			awaitsReading = awaitsReading || s.isInterrupted(t, l)
+			continue
+		}
+		if isRead {
 			pass(old, t)
 			s.setRead(oid, t.membership)
 		}
-		if b := s.at.ReadUpTo; b != nil && b.Table == oid {
-			pass(b.Membership, t)
-			b.Membership = t.membership
+		if isPartlyRead {
+			pass(s.at.ReadUpTo.Membership, t)
+			s.at.ReadUpTo.Membership = t.membership
 		}
 	}
-	s.at.Published = l.published
+	if !awaitsReading {
+		s.at.Published = l.published
+	}
 }
 
 // warnMissed notes that a table's topic may lack changes.

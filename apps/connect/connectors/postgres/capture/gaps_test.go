@@ -4,7 +4,7 @@ package capture
 
 import "fmt"
 
-const keyed = " (id int PRIMARY KEY)"
+const keyed, readsOnce = " (id int PRIMARY KEY)", gapsSetting + "=false"
 
 func (r *rig) startDebezium(settings ...string) {
 	r.beDebezium()
@@ -36,26 +36,26 @@ func (r *rig) expectOnly(want ...string) {
 
 func testNewTablesFromTheirFirstRow(r *rig) {
 	r.exec("CREATE TABLE unlisted AS SELECT 1 AS n; CREATE TABLE days" + keyed + " PARTITION BY LIST (id)")
-	r.startDebezium("table.include.list=.*outbox,public.day_.*,public.whole,public.empty,public.bare")
+	r.startDebezium(readsOnce, "table.include.list=.*outbox,public.day_.*,public.whole,public.empty,public.bare")
 	r.drain()
 	r.whileStopped("CREATE TABLE empty"+keyed, "UPDATE unlisted SET n = 2; INSERT INTO unlisted VALUES (3)",
 		"CREATE TABLE bare AS SELECT 1 AS n; UPDATE bare SET n = 2")
 	r.expectOnly("bare c null null {n:1}")
-	r.equal(fmt.Sprint(r.detail("missing changes")), "<nil>")
+	const onlyBare = "public.bare (" + earlyChanges + "): a signal can read the present rows"
+	r.equal(fmt.Sprint(r.detail("missing changes")), onlyBare)
 
 	r.exec("CREATE TABLE outbox" + keyed + "; INSERT INTO outbox VALUES (1); DELETE FROM outbox")
 	r.expectOnly(created("outbox", 1), deleted("outbox", 1))
-	r.equal(fmt.Sprint(r.detail("missing changes")), "<nil>")
+	r.equal(fmt.Sprint(r.detail("missing changes")), onlyBare)
 	r.whileStopped("DROP TABLE outbox; CREATE TABLE outbox"+keyed+"; INSERT INTO outbox VALUES (2)",
 		"ALTER TABLE outbox RENAME TO rotated; CREATE TABLE outbox"+keyed+"; INSERT INTO outbox VALUES (3)",
 		"CREATE SCHEMA s; CREATE TABLE s.outbox"+keyed+"; INSERT INTO s.outbox VALUES (4)",
 		"CREATE TABLE day_5 PARTITION OF days DEFAULT; INSERT INTO days VALUES (5); DELETE FROM days",
 		"CREATE TABLE whole"+keyed+" PARTITION BY LIST (id); CREATE TABLE part PARTITION OF whole DEFAULT",
-		"INSERT INTO whole VALUES (6)", "ALTER TABLE bare REPLICA IDENTITY FULL; UPDATE bare SET n = 3")
+		"INSERT INTO whole VALUES (6)", "UPDATE bare SET n = 3")
 	r.expectOnly(created("outbox", 2), created("outbox", 3), created("shop.s.outbox", 4), created("day_5", 5),
-		deleted("day_5", 5), created("whole", 6))
+		deleted("day_5", 5), created("whole", 6), "bare u null {n:2} {n:3}")
 	r.contains(r.detail("missing changes"), "public.outbox (any updates and deletes")
-	r.contains(r.detail("missing deletes"), "public.bare (updates and deletes have no events")
 	r.exec("DELETE FROM whole; INSERT INTO whole VALUES (7); DELETE FROM bare")
 	r.expectOnly("whole d {id:6} {id:6} null", created("whole", 7), "bare d null {n:3} null")
 
@@ -92,7 +92,8 @@ func testNewTablesWithoutSuperuser(r *rig) {
 
 func testNoDataReadsNoTable(r *rig) {
 	r.exec("CREATE TABLE old" + keyed + "; INSERT INTO old VALUES (1)")
-	r.startDebezium("snapshot.mode=no_data", "publication.autocreate.mode=filtered", "table.include.list=public.a")
+	r.startDebezium(readsOnce, "snapshot.mode=no_data", "publication.autocreate.mode=filtered",
+		"table.include.list=public.a")
 	r.drain()
 	r.settings = append(r.settings, "table.include.list=public.a,public.old")
 	r.whileStopped("CREATE TABLE a" + keyed + "; INSERT INTO a VALUES (1)")
@@ -104,7 +105,7 @@ func testNoDataReadsNoTable(r *rig) {
 
 func testNoTableIsReadTwice(r *rig) {
 	r.exec("CREATE TABLE a" + keyed + "; INSERT INTO a VALUES (-1); CREATE PUBLICATION p FOR TABLE a")
-	r.startDebezium("publication.name=p")
+	r.startDebezium(readsOnce, "publication.name=p")
 	r.expectOnly("a r {id:-1} null {id:-1}")
 	for id, change := range []string{
 		"ALTER PUBLICATION p SET (publish = 'insert')",
@@ -129,7 +130,7 @@ func testNoTableIsReadTwice(r *rig) {
 
 func testSwappedOutbox(r *rig) {
 	r.exec("CREATE TABLE outbox AS SELECT 1 AS id")
-	r.startDebezium("table.include.list=public.outbox")
+	r.startDebezium(routesOutbox, outboxRouter, "table.include.list=public.outbox")
 	r.expectOnly("outbox r null null {id:1}")
 	r.whileStopped("ALTER TABLE outbox ADD PRIMARY KEY (id)")
 	r.expectOnly()
@@ -150,7 +151,7 @@ func testSwappedOutbox(r *rig) {
 func testNewTablesOfAUsersPublication(r *rig) {
 	r.exec("CREATE SCHEMA s; CREATE TABLE days"+keyed+" PARTITION BY LIST (id)",
 		"CREATE PUBLICATION p FOR TABLE days, TABLES IN SCHEMA s")
-	r.startDebezium("publication.name=p", "publication.autocreate.mode=disabled")
+	r.startDebezium(readsOnce, "publication.name=p", "publication.autocreate.mode=disabled")
 	r.drain()
 	r.whileStopped("CREATE TABLE day PARTITION OF days DEFAULT; INSERT INTO days VALUES (1); DELETE FROM days",
 		"CREATE TABLE s.a"+keyed+"; INSERT INTO s.a VALUES (2)")
@@ -162,23 +163,24 @@ func testNewTablesOfAUsersPublication(r *rig) {
 	r.contains(r.detail("missing changes"), "s.moved (")
 }
 
-func testOlderOffsetKeepsItsSnapshots(r *rig) {
-	r.exec("CREATE TABLE a" + keyed + "; INSERT INTO a VALUES (1)")
-	r.startDebezium("snapshot.mode=no_data", "publication.autocreate.mode=filtered")
+func testGapsAreRepaired(r *rig) {
+	r.exec("CREATE TABLE a"+keyed+"; INSERT INTO a VALUES (1), (2)", "CREATE PUBLICATION p FOR TABLE a")
+	r.startDebezium("publication.name=p")
 	r.drain()
-	r.java.Defaults[gapsSetting] = "true" // as in edition 0.4
-	r.whileStopped("ALTER PUBLICATION dbz_publication SET (publish = 'insert, update, delete')")
-	r.expectOnly()
-	r.whileStopped("ALTER PUBLICATION dbz_publication DROP TABLE a", "CREATE TABLE b AS TABLE a")
-	r.expectOnly("a r {id:1} null {id:1}", "b r null null {id:1}")
-	r.settings = append(r.settings, "snapshot.after.gaps=false")
-	r.whileStopped("ALTER PUBLICATION dbz_publication DROP TABLE a")
+	r.whileStopped("ALTER PUBLICATION p DROP TABLE a; DELETE FROM a WHERE id = 2; ALTER PUBLICATION p ADD TABLE a")
+	r.expect(r.take(2), "a t null null null", "a r {id:1} null {id:1}")
+	r.whileStopped("CREATE TABLE b" + keyed + "; INSERT INTO b VALUES (1); ALTER PUBLICATION p ADD TABLE b; INSERT INTO b VALUES (2)")
+	r.expect(r.take(3), created("b", 2), "b r {id:1} null {id:1}", "b r {id:2} null {id:2}")
+	r.whileStopped("DROP TABLE a; CREATE TABLE a" + keyed + "; ALTER PUBLICATION p ADD TABLE a; INSERT INTO a VALUES (3)")
+	r.expect(r.take(3), created("a", 3), "a t null null null", "a r {id:3} null {id:3}")
+	r.settings = append(r.settings, readsOnce)
+	r.whileStopped("ALTER PUBLICATION p DROP TABLE a; ALTER PUBLICATION p ADD TABLE a")
 	r.expectOnly()
 }
 
 func testTableCreatedDuringASnapshot(r *rig) {
 	r.exec("CREATE TABLE a" + keyed + "; INSERT INTO a SELECT generate_series(1, 5000)")
-	r.startDebezium()
+	r.startDebezium(readsOnce)
 	read := len(r.take(1))
 	r.whileStopped("CREATE TABLE outbox"+keyed+"; INSERT INTO outbox VALUES (1); DELETE FROM outbox",
 		"ALTER PUBLICATION dbz_publication SET (publish = 'insert, update, delete')")

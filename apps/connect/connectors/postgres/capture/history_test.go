@@ -74,7 +74,7 @@ func TestRestoredDatabase(t *testing.T) {
 
 func testAlteredPublication(r *rig) {
 	r.exec("CREATE TABLE items (id int PRIMARY KEY); CREATE TABLE history (n int); INSERT INTO history VALUES (1); CREATE USER heir")
-	r.start()
+	r.start(autosetSetting+"=public.history:DEFAULT", "skipped.operations=t")
 	r.take(1)
 	r.exec("ALTER PUBLICATION dbz_publication OWNER TO heir; CREATE TABLE later (id int PRIMARY KEY); INSERT INTO later VALUES (1)")
 	r.expect(r.take(1), "later r {id:1} null {id:1}")
@@ -101,7 +101,7 @@ func testRoutes(r *rig) {
 		CREATE TABLE b.stays (id int PRIMARY KEY); INSERT INTO b.stays VALUES (1);
 		CREATE TABLE p (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE p1 PARTITION OF p DEFAULT;
 		CREATE PUBLICATION dbz_publication FOR TABLE p, TABLES IN SCHEMA a, b`)
-	r.start()
+	r.start("skipped.operations=t")
 	r.take(1)
 	r.exec(`ALTER PUBLICATION dbz_publication DROP TABLES IN SCHEMA a; INSERT INTO a.t VALUES (1);
 		ALTER PUBLICATION dbz_publication ADD TABLES IN SCHEMA a;

@@ -37,7 +37,7 @@ func (o *options) keyNames(l *listed) (names []string) {
 // unsentKey returns why a table's deletes and changed keys can lack the old key, with the remedy.
 // It is empty if they have it, or are not captured.
 func (o *options) unsentKey(t *listed, all map[uint32]*listed) string {
-	if !t.isIdentified || (o.Skips("u") && o.Skips("d")) || (t.parts == nil && o.Keys == nil && !o.prefersPrimaryKey()) {
+	if !t.isIdentified || t.isInsertsOnly || (t.parts == nil && o.Keys == nil && !o.prefersPrimaryKey()) {
 		return ""
 	}
 	key, senders := o.keyNames(t), map[uint32]*listed{t.OID: t}

@@ -21,8 +21,8 @@ import (
 type window struct {
 	// table is 0 until its changes are watched.
 	table uint32
-	// earlier has the table's writers from when the watch began, and streamed those since. A commit is
-	// in the log before it is visible, and for long if it waits for a synchronous standby.
+	// earlier has the table's writers from when the watch began, and streamed those since. A commit
+	// is in the log before it is visible, and for long if it waits for a synchronous standby.
 	earlier, streamed []uint32
 	// chunk is nil unless one is held.
 	chunk   *chunk

@@ -13,17 +13,13 @@ const debeziumClass = "io.debezium.connector.postgresql.PostgresConnector"
 // behavior lists the changes that a Java class makes to change capture, besides its settings and
 // defaults. The zero value is our own behavior.
 type behavior struct {
-	// acceptsFaultyTables leaves the faults of tables and keys to the status, so validation passes.
-	acceptsFaultyTables bool
-	// acceptsForeignReader lets validation pass while another program reads the slot, as Debezium does
-	// before a takeover.
+	// acceptsForeignReader lets validation pass while another program reads the slot, as Debezium
+	// does before a takeover.
 	acceptsForeignReader bool
 	// extendsPublication adds missing tables to a filtered publication that is not ours.
 	extendsPublication bool
 	// publishesAllInserts makes all_tables create [publication.allInserts].
 	publishesAllInserts bool
-	// reportsGaps names the tables that join the capture late.
-	reportsGaps bool
 	// followsSlot moves an inherited position up to the one that the slot has confirmed.
 	followsSlot bool
 	// survivesHeartbeatError reports a refused heartbeat.action.query and goes on.
@@ -49,11 +45,9 @@ func behaviorOf(c connect.Config) behavior {
 		return behavior{}
 	}
 	return behavior{
-		acceptsFaultyTables:    true,
 		acceptsForeignReader:   true,
 		extendsPublication:     true,
 		publishesAllInserts:    true,
-		reportsGaps:            true,
 		followsSlot:            true,
 		survivesHeartbeatError: true,
 		guessesDefaults:        true,
@@ -75,9 +69,6 @@ func debezium() connect.JavaClass {
 			"fill.unsent.columns":         "true",
 			"message.key.source":          "primary_key",
 			"other.types.mode":            "debezium",
-			"snapshot.generated.columns":  "true",
-			"snapshot.altered.tables":     "false",
-			gapsSetting:                   "false",
 			"stream.new.tables":           "true",
 			"logical.messages":            "true",
 		},
@@ -140,6 +131,7 @@ func differences(c connect.Config) (all []string) {
 	add(c.Text("plugin.name") != "pgoutput", "pgoutput is used instead of "+c.Text("plugin.name")+", whose slot cannot be continued")
 	add(c.Text("reselect.unavailable.values") != "false",
 		"unchanged TOAST values are read from the table after a key change and for compacted topics, where Debezium writes a placeholder")
+	add(!c.Has("skipped.operations") && !c.Has("truncate.handling.mode"), "truncates are sent, where Debezium skips them")
 	add(c.Bool("provide.transaction.metadata"), "a transaction without captured changes has no BEGIN and END records")
 	add(c.Text("signal.data.collection") != "", "incremental snapshots write no watermarks to the signal table, and one in progress starts again")
 	add(c.Bool("openlineage.integration.enabled"), "no OpenLineage events are sent")

@@ -20,10 +20,10 @@ func testDebeziumsForms(r *rig) {
 	r.start("tombstones.on.delete=false", "field.name.adjustment.mode=avro")
 	r.expect(r.drain(), "a r {id:1} null {id:1,a_b:x,n:7,twice:14}", "b r {n:1} null {n:1}")
 	r.contains(r.detail("unknown types"), "public.a.p")
-	r.start("include.unknown.datatypes=true")
+	r.start("include.unknown.datatypes=true", "snapshot.altered.tables=false")
 	r.exec(`INSERT INTO a (id, "a b", n, p) VALUES (2, 'y', 1, '(1,2)'); DELETE FROM a WHERE id = 2`)
 	events := r.drain()
-	r.expect(events, "a c {id:2} null {id:2,a_b:y,n:1,p:KDEsMik=}", "a d {id:2} {id:2,a_b:,n:7,p:null} null")
+	r.expect(events, "a c {id:2} null {id:2,a_b:y,n:1,twice:2,p:KDEsMik=}", "a d {id:2} {id:2,a_b:,n:7,twice:null,p:null} null")
 	if events[0].Value.Schema != events[1].Value.Schema {
 		r.Error("a delete has another schema than an insert")
 	}
@@ -49,10 +49,12 @@ func testMasks(r *rig) {
 		"column.mask.with.3.chars=a.one":      "can match nothing",
 		"column.mask.with.x.chars=.*":         "write column.mask.with.N.chars",
 		"column.mask.hash.MD2.with.salt.s=.*": "algorithm is not supported"} {
-		r.contains(check(r.Context(), r.task(setting)), want)
+		r.contains(check(r.Context(), r.task(setting, "strict.masks=false")), want)
 	}
-	r.contains(check(r.Context(), r.task("strict.masks=true", "column.mask.with.3.chars=.*")), "is no text column")
-	r.start("tombstones.on.delete=false", "column.mask.with.3.chars=public.a.(stars|id)", "column.mask.hash.SHA-256.with.salt.pep.per=public.a.one",
+	r.contains(check(r.Context(), r.task("column.mask.with.3.chars=.*bytes")), "is no text column")
+	r.start("strict.masks=false",
+		"tombstones.on.delete=false", "column.mask.with.3.chars=public.a.(stars|id)",
+		"column.mask.hash.SHA-256.with.salt.pep.per=public.a.one",
 		"column.mask.hash.v2.MD5.with.salt.pepper=public.a.two", "column.truncate.to.3.chars=public.a.*")
 	const row = "{id:1,stars:***,one:991453490566,two:473cb510ebc4f63e5d6330bb37fb89fd,short:zwö,bytes:YWJj}"
 	r.expect(r.drain(), "part r {id:1} null "+row, "part r {id:2} null {id:2,stars:***,one:null,two:null,short:null,bytes:null}")

@@ -69,16 +69,17 @@ func (o *options) keyForm(t *listed) uint32 {
 	return hash
 }
 
-// compareKeys reports a change after which a row's delete has another key than its older events.
-func (s *tableState) compareKeys(old, next layout, t *listed) {
+// keyChanges returns a change after which a row's delete has another key than its older events.
+func keyChanges(old, next layout, t *listed) []core.Change {
 	isRelabeled := slices.ContainsFunc(t.attributes, func(a attribute) bool { return a.Key != "" && old.Enums[a.Type].isRenamed(a.labels) })
 	switch {
 	case isRelabeled, old.KeyForm != 0 && old.KeyForm != next.KeyForm:
-		s.judge(t, core.KeyChanged.Because(core.OtherKeyForm))
+		return []core.Change{core.KeyChanged.Because(core.OtherKeyForm)}
 	case old.KeySchema != 0 && old.KeySchema != next.KeySchema:
-		s.judge(t, core.KeyRedeclared.Because(core.OtherKeySchema))
+		return []core.Change{core.KeyRedeclared.Because(core.OtherKeySchema)}
 	case t.hasKey() && old.KeyVersions != 0 && old.KeyVersions != next.KeyVersions && old.Files != next.Files &&
 		old.Key.OID != 0 && old.Key.OID != next.Key.OID:
-		s.judge(t, core.KeyChanged.Because("only if USING has changed the rewritten key: rows stay under their old keys"))
+		return []core.Change{core.KeyChanged.Because("the key was rewritten, so USING may have changed it")}
 	}
+	return nil
 }

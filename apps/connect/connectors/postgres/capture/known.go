@@ -14,7 +14,8 @@ import (
 type known struct {
 	// Name is the one whose topic gets its events. Only [tableState.moveTopic] follows a rename.
 	Name string `json:"name"`
-	// Key has the columns of the primary key under REPLICA IDENTITY FULL, where the stream lacks it.
+	// Key has the columns of the primary key under REPLICA IDENTITY FULL, where the stream lacks
+	// it.
 	Key        []string `json:"key,omitempty"`
 	IsDeferred bool     `json:"deferrable,omitempty"`
 	// Files has those of a partitioned table's partitions.
@@ -36,9 +37,7 @@ func (s *tableState) remember() bool {
 		return false
 	}
 	s.remembered = l
-	if s.options.behavior.reportsGaps || s.readsOnce {
-		s.admit(l)
-	}
+	s.admit(l)
 	all := map[uint32]known{}
 	for oid, k := range s.at.Known {
 		if s.hasRows(oid) || s.at.IsSnapshot {
@@ -51,13 +50,14 @@ func (s *tableState) remember() bool {
 			s.noteStale(t.String(), unsentCause)
 		}
 		if isKnown && s.hasRows(oid) {
-			s.compareParts(old, t)
+			s.compareParts(old, t, l.recall.attached)
 		}
 		all[oid] = known{cmp.Or(old.Name, t.String()), t.fullKey(), t.isDeferred(), t.files, t.links}
 	}
-	isSame := maps.EqualFunc(all, s.at.Known, known.equal)
+	isSame := maps.EqualFunc(all, s.at.Known, known.equal) && maps.Equal(l.recall.excluded, s.at.Excluded)
+	s.at.Excluded = l.recall.excluded
 	s.at.Known = all
-	return !isSame
+	return !isSame || s.failure != nil
 }
 
 // hasRows reports whether any of a table has been read.
@@ -71,9 +71,11 @@ func (p *position) knownName(oid uint32) string {
 }
 
 // warnLeft notes that the topic of a table does not continue in a listing.
-func (s *tableState) warnLeft(oid uint32, l *listing) {
+func (s *tableState) warnLeft(oid uint32, old membership, l *listing) {
 	name := s.at.knownName(oid)
-	if s.readsOnce {
+	// A new version of a publication seldom hides a delete, so it alone does not empty copies.
+	t := l.captured[oid]
+	if t == nil || !t.hasKey() || !continues(old, t) || !s.at.Published.isRevised(t.publication, l.published) {
 		s.at.Former = withFormer(s.at.Former, formerTable{oid, name}, l)
 	}
 	switch t := l.all[oid]; {
@@ -82,7 +84,7 @@ func (s *tableState) warnLeft(oid uint32, l *listing) {
 	case l.captured[oid] == nil:
 		s.warnStale(name, withRepeats("left the capture", t))
 	default:
-		s.warnStale(name, withRepeats("read again after a gap", t))
+		s.warnStale(name, "read again after a gap")
 	}
 }
 

@@ -12,7 +12,8 @@ import (
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 )
 
-// attribute is a column as a [layout] hashes it. Dropped columns keep their place, so a place is one column.
+// attribute is a column as a [layout] hashes it. Dropped columns keep their place, so a place is
+// one column.
 type attribute struct {
 	// Name is empty for a column that is dropped or generated.
 	Name string
@@ -41,7 +42,8 @@ func (l *listed) describeAttributes() (all []attribute) {
 		a := attribute{Name: c.Name, Type: c.Type, Modifier: c.Modifier, Version: c.Version,
 			IsPrimary: l.Primary.has(number), IsIdentity: l.Identity == "f" || l.IdentityIndex.has(number)}
 		if c.Generated != "" {
-			a.Name, a.Generated = "", c.Name
+			a.Name = ""
+			a.Generated = c.Name
 		}
 		if l.hasKey() && slices.Contains(l.key().Covered, number) {
 			a.Key = strconv.FormatBool(hasDefault)
@@ -103,12 +105,18 @@ type layout struct {
 	IsReading bool `json:"reading,omitempty"`
 	// IsPartial is set with either if no reading into its topic has ended, so copies lack rows.
 	IsPartial bool `json:"partial,omitempty"`
+	// NeedsTruncate is set with IsAltered if copies may have rows that are gone. It becomes
+	// BeginsWithTruncate when a snapshot takes the table on, which lasts until that event.
+	NeedsTruncate      bool `json:"needs_truncate,omitempty"`
+	BeginsWithTruncate bool `json:"truncate,omitempty"`
+	// HasGenerated is set if Columns covers generated columns. It is false in older offsets.
+	HasGenerated bool `json:"generated,omitempty"`
 }
 
 func checksum(values ...any) uint32 { return crc32.ChecksumIEEE(fmt.Append(nil, values...)) }
 
 func (a attribute) hashes() []byte {
-	name, kind := checksum(a.Name), checksum(a.Type)
+	name, kind := checksum(a.Name+a.Generated), checksum(a.Type)
 	return []byte{byte(name), byte(name >> 8), byte(name >> 16), byte(kind), byte(kind >> 8), byte(kind >> 16)}
 }
 
@@ -117,7 +125,10 @@ func (o *options) isSent(t *listed, excluded exclusions, i int) bool {
 	e, isProtected := excluded[i+1]
 	isExcluded := isProtected && o.Columns.Exclude.Match(e.String())
 	name := t.attributes[i].Name
-	return name != "" && !isExcluded && o.AllowsColumn(t.names, name) && (t.columns == nil ||
+	if t.hasGenerated {
+		name += t.attributes[i].Generated
+	}
+	return name != "" && !isExcluded && o.AllowsColumn(t.names, name) && (!t.hasColumnList ||
 		slices.Contains(t.columns, name))
 }
 
@@ -125,6 +136,7 @@ func (o *options) isSent(t *listed, excluded exclusions, i int) bool {
 func (o *options) nextLayout(old layout, t *listed) layout {
 	next := old
 	next.Columns = nil
+	next.HasGenerated = true
 	next.Files = checksum(t.File, t.files)
 	next.Versions = versionsOf(t.attributes)
 	next.Excluded = o.nextExclusions(old.Excluded, t.names, t.Columns)
@@ -141,7 +153,7 @@ func (o *options) nextLayout(old layout, t *listed) layout {
 			next.Columns = append(next.Columns, a.hashes()...)
 		case (i+1)*columnBytes <= len(old.Columns):
 			next.Columns = append(next.Columns, old.Columns[i*columnBytes:][:columnBytes]...)
-			if a.Name != "" {
+			if a.Name+a.Generated != "" {
 				clear(next.Columns[i*columnBytes+hashBytes:])
 			}
 		default:
@@ -184,7 +196,9 @@ func (o *options) changesSince(old layout, t *listed, excluded exclusions) (chan
 	}
 	for i, a := range t.attributes {
 		switch {
-		case !o.isSent(t, excluded, i):
+		case !o.isSent(t, excluded, i), a.Generated != "" && i < len(before) && !old.HasGenerated:
+		case a.Generated != "" && i >= len(before):
+			changes = append(changes, core.ColumnFilled.OfColumn(a.Generated))
 		case i < len(before):
 			changes = append(changes, a.changeSince(before[i], old.Enums[a.Type]))
 		default:
@@ -197,6 +211,8 @@ func (o *options) changesSince(old layout, t *listed, excluded exclusions) (chan
 
 // changeSince compares a column with its old hashes and labels.
 func (a attribute) changeSince(old []byte, labels enumLayout) core.Change {
+	a.Name += a.Generated
+	a.Generated = ""
 	switch now := a.hashes(); {
 	case bytes.Equal(old[hashBytes:], make([]byte, hashBytes)) && !bytes.Equal(now, old):
 		return core.ColumnAllowed.OfColumn(a.Name)
@@ -234,7 +250,7 @@ func (s *tableState) compareLayouts() {
 		return
 	}
 	s.compared = l
-	all := map[uint32]layout{}
+	all, changes := map[uint32]layout{}, map[*listed][]core.Change{}
 	for oid, old := range s.at.Layouts {
 		if s.hasRows(oid) || l.all[oid] != nil && len(old.Excluded) > 0 {
 			all[oid] = old
@@ -242,22 +258,34 @@ func (s *tableState) compareLayouts() {
 	}
 	for oid, t := range l.captured {
 		old, isKnown := s.at.Layouts[oid]
-		next := s.options.nextLayout(old, t)
+		all[oid] = s.options.nextLayout(old, t)
 		if isKnown {
-			next.IsAltered = s.judge(t, s.options.changesSince(old, t, next.Excluded)...) || next.IsAltered
+			changes[t] = slices.Concat(s.options.changesSince(old, t, all[oid].Excluded), keyChanges(old, all[oid], t))
 		}
-		s.compareKeys(old, next, t)
-		all[oid] = next
 	}
 	s.at.Layouts = all
+	for t, list := range changes {
+		s.judge(t, list...)
+	}
 	s.reportRenamedExclusions(l)
 }
 
-// judge reports a migration unless it is harmless, and returns whether to read the table again.
-func (s *tableState) judge(t *listed, changes ...core.Change) (readsAgain bool) {
-	v := s.options.Judge(core.Migration{Table: t.String(), HasKey: t.hasKey(), Changes: changes})
+// judge has a migrated table read again, or stops the task. A table that is unread needs neither.
+func (s *tableState) judge(t *listed, changes ...core.Change) {
+	m := core.Migration{Table: t.String(), HasKey: t.hasKey(), Changes: changes}
+	isKept := func(c core.Change) bool { return c.Kind == core.ColumnKept }
+	if !s.hasRows(t.OID) || len(slices.DeleteFunc(slices.Clone(changes), isKept)) == 0 {
+		return
+	}
+	m.IsCompacted = m.NeedsTopic() && s.hasCompactedTopic(t)
+	v := s.options.Judge(m)
+	s.stop(v.Stop)
 	s.at.Notes.Warn(s.task, v.Notes...)
-	return v.ReadsAgain
+	if l := s.at.Layouts[t.OID]; v.ReadsAgain {
+		l.IsAltered = true
+		l.NeedsTruncate = l.NeedsTruncate || v.Truncates
+		s.setLayout(t.OID, l)
+	}
 }
 
 // restartAltered makes a snapshot read the altered tables from their beginning. Each table that it
@@ -276,6 +304,8 @@ func (s *tableState) restartAltered(l *listing) {
 		isPartial := hasRows && (!isRead || old.IsPartial)
 		kept := layout{Columns: old.Columns, Key: old.Key, Excluded: old.Excluded, IsReading: hasRows, IsPartial: isPartial}
 		kept.Renamed = old.Renamed
+		kept.BeginsWithTruncate = old.BeginsWithTruncate || old.NeedsTruncate
+		kept.IsPartial = kept.IsPartial || (hasRows && kept.BeginsWithTruncate)
 		s.at.Layouts[oid] = s.options.nextLayout(kept, t)
 		if hasRows {
 			s.setRead(oid, t.membership)
@@ -297,6 +327,8 @@ func (s *tableState) endReading(oid uint32) {
 }
 
 func (s *tableState) setLayout(oid uint32, l layout) {
-	s.at.Layouts = maps.Clone(s.at.Layouts)
-	s.at.Layouts[oid] = l
+	all := map[uint32]layout{}
+	maps.Copy(all, s.at.Layouts)
+	all[oid] = l
+	s.at.Layouts = all
 }

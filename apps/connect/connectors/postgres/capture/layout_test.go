@@ -15,7 +15,7 @@ func testAlteredColumns(r *rig) {
 		r.exec(fmt.Sprintf("CREATE TABLE %[1]s (id int PRIMARY KEY, v varchar(5)); INSERT INTO %[1]s VALUES (1, '01')", name))
 	}
 	r.exec("CREATE TABLE keyless (v int); INSERT INTO keyless VALUES (1)")
-	r.start()
+	r.start("snapshot.added.defaults=false", "accept.loss=public.keyless")
 	r.drain()
 	r.stop()
 	r.exec("ALTER TABLE replaced DROP v", "VACUUM FULL kept")
@@ -163,14 +163,13 @@ func testRenamedLabel(r *rig) {
 }
 
 func testKeySchema(r *rig) {
-	r.exec("CREATE TABLE a (id serial PRIMARY KEY)")
+	r.exec("CREATE TABLE a (id serial PRIMARY KEY); CREATE TABLE compacted (id serial PRIMARY KEY)")
 	r.start()
 	r.drain()
-	r.stop()
-	r.exec("ALTER TABLE a ALTER id DROP DEFAULT")
-	r.start()
-	r.drain()
-	r.contains(r.detail("missing deletes"), "public.a (only if its topic is compacted")
+	r.whileStopped("ALTER TABLE a ALTER id DROP DEFAULT")
+	r.expectOnly()
+	r.whileStopped("ALTER TABLE compacted ALTER id DROP DEFAULT")
+	r.contains(r.failure(), "public.compacted: copies would keep old rows (the key has another schema")
 }
 
 func testSessionSettings(r *rig) {
@@ -194,12 +193,10 @@ func testKeyForms(r *rig) {
 	r.exec("ALTER TABLE t ALTER id TYPE timestamp(6)", "ALTER TABLE n ALTER id TYPE numeric(12)", "ALTER TABLE c ALTER id TYPE text",
 		"ALTER TYPE role RENAME VALUE 'admin' TO 'owner'", "ALTER TABLE v ALTER id TYPE varchar(9)")
 	r.start()
-	r.drain()
-	for _, name := range []string{"t", "n", "c", "e"} {
-		r.contains(r.detail("missing deletes"), "public."+name+" (the key has another form")
-	}
-	r.equal(fmt.Sprint(strings.Contains(fmt.Sprint(r.detail("missing deletes")), "public.v")), "false")
+	r.expect(append(r.take(4), r.drain()...), truncated("c"), truncated("e"), truncated("n"), truncated("t"))
 }
+
+func truncated(table string) string { return table + " t null null null" }
 
 func testKeyFormsBySettings(r *rig) {
 	for name, kind := range map[string]string{"t": "timestamp", "n": "numeric(6)", "i": "int", "k": "int"} {
@@ -208,11 +205,8 @@ func testKeyFormsBySettings(r *rig) {
 	r.start()
 	r.drain()
 	r.start("decimal.handling.mode=string", "time.precision.mode=connect", "message.key.columns=public.k:n")
-	r.drain()
-	for _, name := range []string{"t", "n", "k"} {
-		r.contains(r.detail("missing deletes"), "public."+name+" (the key has another form")
-	}
-	r.equal(fmt.Sprint(strings.Contains(fmt.Sprint(r.detail("missing deletes")), "public.i")), "false")
+	const mode = " __troupe.mode.time.precision.mode=connect"
+	r.expect(append(r.take(3), r.drain()...), truncated("k")+mode, truncated("n")+mode, truncated("t")+mode)
 }
 
 func testOffsetsOfASink(r *rig) {
@@ -225,7 +219,7 @@ func testOffsetsOfASink(r *rig) {
 
 func testGainedIdentity(r *rig) {
 	r.exec("CREATE TABLE a (n int); INSERT INTO a VALUES (1)")
-	r.start()
+	r.must(r.open(autosetSetting + "=public.a:DEFAULT"))
 	r.drain()
 	r.stop()
 	r.exec("ALTER TABLE a REPLICA IDENTITY FULL", "DELETE FROM a")
@@ -238,8 +232,6 @@ func testUnsentValues(r *rig) {
 	r.exec("CREATE TABLE a (id int PRIMARY KEY, n int, g int GENERATED ALWAYS AS (n) STORED); INSERT INTO a VALUES (1)")
 	r.start()
 	r.take(1)
-	r.contains(r.detail("generated columns"), "public.a.g")
 	r.exec("ALTER TABLE a ALTER id TYPE int USING id + 1")
-	r.take(1)
-	r.contains(r.detail("missing deletes"), "public.a (only if USING")
+	r.expect(r.take(2), truncated("a"), "a r {id:2} null {id:2,n:null,g:null}")
 }

@@ -24,7 +24,7 @@ var (
 )
 
 // TestRandomMigrations mixes writes, migrations and crashes. A copy that is made of the events must
-// have each table's rows, and others only if another table has had its name.
+// have each table's rows, and others only if it has no key and another table has had its name.
 func TestRandomMigrations(t *testing.T) {
 	t.Parallel()
 	server := servers.StartPostgres(t, "autovacuum=off", "max_connections=300", "max_replication_slots=80", "max_wal_senders=80")
@@ -66,7 +66,7 @@ func (m *migrator) run() {
 		m.names[i] = m.newName("t")
 		m.exec(createFilled(m.names[i], "", i%2 == 0))
 	}
-	m.start("table.exclude.list=public.hidden.*", "tombstones.on.delete=false")
+	m.start("accept.loss=.*", "table.exclude.list=public.hidden.*", "tombstones.on.delete=false")
 	for range 4 {
 		for range 10 {
 			statement := m.statement()
@@ -128,12 +128,10 @@ func (m *migrator) statement() string {
 		m.names[i] = m.newName("t")
 		return createFilled(m.names[i], m.pick("", "UNLOGGED"), hasKey) + m.write(m.names[i]) + "DROP TABLE " + name
 	case kind == 3:
-		m.reused[name] = true
+		m.reused[name] = !hasKey
 		return createFilled(passing, "", hasKey) + m.rename(name, m.newName("hidden")) + m.rename(passing, name)
 	case kind == 4 && hasKey:
 		other := m.names[i^2]
-		m.reused[name] = true
-		m.reused[other] = true
 		return m.rename(name, passing) + m.rename(other, name) + m.rename(passing, other)
 	case kind < 8 && hasKey:
 		return m.write(name) + strings.ReplaceAll(m.pick("ALTER TABLE # ALTER n TYPE int8 USING n + 7;",
@@ -163,7 +161,7 @@ func (m *migrator) step() {
 		if strings.HasPrefix(table, "hidden") {
 			m.Fatalf("the excluded table %s has an event", table)
 		}
-		if m.copies[table] == nil {
+		if m.copies[table] == nil || event.Op == "t" {
 			m.copies[table] = map[int64][]copiedRow{}
 		}
 		rows := m.copies[table]

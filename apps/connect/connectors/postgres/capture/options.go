@@ -37,6 +37,8 @@ type options struct {
 	identities        []identityRule
 	// allowed has the columns that a sync must not take for copies of protected columns.
 	allowed pattern.List
+	// renamed has the tables to capture although they were excluded under another name.
+	renamed pattern.List
 }
 
 func newOptions(t *connect.Task) (*options, error) {
@@ -51,6 +53,10 @@ func newOptions(t *connect.Task) (*options, error) {
 	allowed, err := pattern.Compile(c.Text(allowedSetting))
 	if err != nil {
 		errs = append(errs, connect.Invalid(allowedSetting, "%v", err))
+	}
+	renamed, err := pattern.Compile(c.Text(renamedSetting))
+	if err != nil {
+		errs = append(errs, connect.Invalid(renamedSetting, "%v", err))
 	}
 	errs = append(errs, checkSyncSettings(c))
 	o := &options{
@@ -68,9 +74,12 @@ func newOptions(t *connect.Task) (*options, error) {
 		prefixes:      prefixes,
 		identities:    identities,
 		allowed:       allowed,
+		renamed:       renamed,
 	}
 	if c.Text("truncate.handling.mode") == "include" {
 		o.Skipped = strings.ReplaceAll(o.Skipped, "t", "")
+	} else if c.Has("truncate.handling.mode") && !c.Has("skipped.operations") {
+		o.Skipped = "t"
 	}
 	o.unavailable = cmp.Or(c.Text("unavailable.value.placeholder"), cdc.Unavailable)
 	if digits, isHex := strings.CutPrefix(o.unavailable, "hex:"); isHex {

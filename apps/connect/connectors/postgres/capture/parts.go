@@ -27,49 +27,66 @@ func (l *listed) unloggedParts() (oids []uint32) {
 
 // hasLogged reports whether one of these partitions is logged.
 func (l *listed) hasLogged(oids []uint32) bool {
-	return slices.ContainsFunc(l.parts, func(p *catalogTable) bool { return p.IsLogged && slices.Contains(oids, p.OID) })
+	return slices.ContainsFunc(l.parts, func(p *catalogTable) bool {
+		return p.IsLogged && slices.Contains(oids, p.OID)
+	})
 }
 
-// arrivalSince looks at the partitions that have new files. cause is set if one was attached.
+// measureAttached returns [recall.attached] for some tables. It counts a locked partition as
+// filled.
+func (d *database) measureAttached(ctx context.Context, tables map[uint32]*listed, old map[uint32]bool) (
+	map[uint32]bool, error) {
+	next := map[uint32]bool{}
+	for _, t := range tables {
+		for _, p := range t.parts {
+			isEmpty, isKnown := old[p.File]
+			if p.IsAttached && !isKnown {
+				err := d.scan(ctx, `SELECT CASE WHEN EXISTS (SELECT FROM pg_locks
+						WHERE relation = $1 AND mode = 'AccessExclusiveLock')
+					THEN false ELSE coalesce(pg_relation_size($1::oid) = 0, false) END`, []any{p.OID}, &isEmpty)
+				if err != nil {
+					return nil, err
+				}
+			}
+			if p.IsAttached {
+				next[p.File] = isEmpty
+			}
+		}
+	}
+	return next, nil
+}
+
+// compareParts judges the rows that partitions have taken away or brought without events.
 //
 // A table's first file has its OID. So a partition with another one was rewritten, as by SET LOGGED
 // or TRUNCATE, which the catalog does not tell apart.
-func (l *listed) arrivalSince(old known) (cause string, isRewritten bool) {
-	for _, p := range l.parts {
-		if _, isKnown := slices.BinarySearch(old.Files, p.File); isKnown {
-			continue
-		}
-		if p.IsAttached && old.Links != l.links {
-			cause = "a table was attached as a partition"
-		}
-		isRewritten = isRewritten || p.File != p.OID
-	}
-	return cause, isRewritten
-}
-
-// compareParts reports the rows that partitions have taken away or brought without events.
-func (s *tableState) compareParts(old known, t *listed) {
-	isGone := func(file uint32) bool {
+func (s *tableState) compareParts(old known, t *listed, wasEmpty map[uint32]bool) {
+	var changes []core.Change
+	isGone := slices.ContainsFunc(old.Files, func(file uint32) bool {
 		_, exists := slices.BinarySearch(t.files, file)
 		return !exists
+	})
+	for _, p := range t.parts {
+		switch _, isKnown := slices.BinarySearch(old.Files, p.File); {
+		case isKnown, wasEmpty[p.File]:
+		case p.IsAttached && old.Links != t.links:
+			changes = append(changes, core.RowsAdded.Because("a table was attached as a partition"))
+		case p.File != p.OID:
+			isGone = true
+			changes = append(changes, core.RowsAdded.Because("a rewritten partition may have been unlogged"))
+		}
 	}
-	cause, isRewritten := t.arrivalSince(old)
-	if isRewritten || slices.ContainsFunc(old.Files, isGone) {
-		s.judge(t, core.RowsRemoved.Because(partGoneCause))
+	if isGone {
+		changes = append(changes, core.RowsRemoved.Because(partGoneCause))
 	}
 	if old.Links != 0 && old.Links != t.links && slices.Equal(old.Files, t.files) {
-		s.judge(t, core.RowsRemoved.Because(
+		changes = append(changes, core.RowsRemoved.Because(
 			"a partition was detached and attached again, and its changes meanwhile have no events"))
 	}
-	if cause == "" && isRewritten && !s.at.Layouts[t.OID].IsAltered {
-		cause = "only if a rewritten partition was unlogged"
-	}
-	if cause != "" {
-		s.judge(t, core.PartitionAttached.Because(cause))
-	}
+	s.judge(t, changes...)
 }
 
-// followPart reports a partition that has changes and is gone before a listing shows it. Before its
+// followPart judges a partition that has changes and is gone before a listing shows it. Before its
 // first change, pgoutput describes its table and then itself.
 func (r *stream) followPart(ctx context.Context, t *table, described uint32) error {
 	isListed := func() bool {
@@ -81,8 +98,8 @@ func (r *stream) followPart(ctx context.Context, t *table, described uint32) err
 		return nil
 	}
 	err := r.awaitListing(ctx)
-	if err == nil && !isListed() {
-		r.tables.warnStale(t.String(), partGoneCause)
+	if now := r.tables.remembered.captured[t.oid]; err == nil && now != nil && !isListed() {
+		r.tables.judge(now, core.RowsRemoved.Because(partGoneCause))
 	}
 	return err
 }

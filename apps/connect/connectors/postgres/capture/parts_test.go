@@ -4,24 +4,25 @@ package capture
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
 func testUnloggedPartition(r *rig) {
 	r.exec(`CREATE TABLE p (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE UNLOGGED TABLE p1 PARTITION OF p FOR VALUES IN (1)`)
-	r.start("publish.via.partition.root=true")
+	r.contains(r.open("publish.via.partition.root=true"), "public.p1: this partition of public.p is unlogged")
+	r.start("publish.via.partition.root=true", "accept.loss=public.p1")
 	r.drain()
 	r.contains(r.detail("not captured"), "public.p1 (it is unlogged)")
 	r.exec("INSERT INTO p VALUES (1)", "ALTER TABLE p1 SET LOGGED")
-	r.expect(r.take(1), "p r {id:1} null {id:1}")
+	r.expect(r.take(2), truncated("p"), "p r {id:1} null {id:1}")
 	r.equal(fmt.Sprint(r.detail("not captured"), r.detail("missing rows")), "<nil>")
 
 	r.drain()
 	r.stop()
 	r.exec("CREATE UNLOGGED TABLE p2 PARTITION OF p FOR VALUES IN (2); INSERT INTO p VALUES (2); ALTER TABLE p2 SET LOGGED")
 	r.start()
-	r.drain()
-	r.contains(r.detail("missing rows"), "public.p (only if a rewritten partition was unlogged)")
+	r.expect(r.take(3), truncated("p"), "p r {id:1} null {id:1}", "p r {id:2} null {id:2}")
 }
 
 func testAttachedPartition(r *rig) {
@@ -34,13 +35,9 @@ func testAttachedPartition(r *rig) {
 	r.expect(r.drain(), "p c {id:1} null {id:1,n:7}")
 	r.equal(fmt.Sprint(r.detail("missing rows")), "<nil>")
 	r.exec("CREATE TABLE p2 (LIKE p); INSERT INTO p2 VALUES (2); ALTER TABLE p ATTACH PARTITION p2 FOR VALUES IN (2)")
-	r.await("the report in the offset", func() bool { return r.offsets[0].Position["missing_rows"] != nil })
-	r.stop()
-	r.details.Clear()
-	r.start()
-	r.contains(r.detail("missing rows"), "public.p (a table was attached as a partition)")
-	r.exec("ALTER PUBLICATION dbz_publication DROP TABLE p")
 	r.expect(r.take(2), "p r {id:1} null {id:1,n:7}", "p r {id:2} null {id:2,n:null}")
+	r.whileStopped("CREATE TABLE p3 (LIKE p); ALTER TABLE p ATTACH PARTITION p3 FOR VALUES IN (3)")
+	r.expectOnly()
 }
 
 func testPartitionIdentities(r *rig) {
@@ -51,7 +48,7 @@ func testPartitionIdentities(r *rig) {
 	r.exec("ALTER TABLE custom REPLICA IDENTITY FULL", "ALTER TABLE part1 REPLICA IDENTITY USING INDEX part1_u_k_idx",
 		"ALTER TABLE root REPLICA IDENTITY USING INDEX root_u", "ALTER TABLE sound REPLICA IDENTITY FULL")
 	settings := []string{"publish.via.partition.root=true", "message.key.columns=public.custom:u,k"}
-	r.start(settings...)
+	r.must(r.open(append(settings, "accept.loss=.*")...))
 	r.drain()
 	for _, name := range []string{"custom", "part", "root"} {
 		remedy := fmt.Sprintf(`ALTER TABLE "public"."%s1" REPLICA IDENTITY FULL`, name)
@@ -83,13 +80,13 @@ func testNewPrefixAndSlot(r *rig) {
 // testUnseenMigrations alters tables while no listing is made.
 func testUnseenMigrations(r *rig) {
 	const filled = "CREATE TABLE #2 PARTITION OF # DEFAULT; INSERT INTO # VALUES (2);"
-	cases := []struct{ table, migration, detail string }{
-		{"kept", filled, ""},
-		{"dropped", filled + "DROP TABLE #2", "missing deletes"},
-		{"detached", filled + "ALTER TABLE # DETACH PARTITION #2", "missing deletes"},
-		{"emptied", filled + "COMMIT; TRUNCATE #2", "missing deletes"},
-		{"loaded", "ALTER TABLE #1 SET UNLOGGED; INSERT INTO # VALUES (1); ALTER TABLE #1 SET LOGGED", "missing rows"},
-		{"rekeyed", "ALTER TABLE # DROP id, ADD id int, ADD PRIMARY KEY (k, id)", "missing deletes"},
+	cases := []struct{ table, migration string }{
+		{"kept", filled},
+		{"detached", filled + "ALTER TABLE # DETACH PARTITION #2"},
+		{"dropped", filled + "DROP TABLE #2"},
+		{"emptied", filled + "COMMIT; TRUNCATE #2"},
+		{"loaded", "ALTER TABLE #1 SET UNLOGGED; INSERT INTO # VALUES (1); ALTER TABLE #1 SET LOGGED"},
+		{"rekeyed", "ALTER TABLE # DROP id, ADD id int, ADD PRIMARY KEY (k, id)"},
 	}
 	for _, c := range cases {
 		r.exec(strings.ReplaceAll(`CREATE TABLE # (k int, id int DEFAULT 1, PRIMARY KEY (k, id)) PARTITION BY LIST (k);
@@ -102,12 +99,15 @@ func testUnseenMigrations(r *rig) {
 		r.exec(strings.ReplaceAll(c.migration, "#", c.table))
 	}
 	r.start()
-	r.drain()
-	for _, c := range cases[1:] {
-		r.contains(r.detail(c.detail), "public."+c.table+" (")
-	}
-	r.contains(r.detail("missing deletes"), "public.rekeyed (the key has another form")
-	if reports := fmt.Sprint(r.detail("missing deletes"), r.detail("missing rows")); strings.Contains(reports, "public.kept") {
-		r.Errorf("a new partition is reported: %s", reports)
-	}
+	var emptied []string
+	r.await("the truncates", func() bool {
+		for _, record := range r.take(0) {
+			if r.json(record.Value, "op") == `"t"` {
+				emptied = append(emptied, strings.TrimPrefix(record.Topic, "shop.public."))
+			}
+		}
+		return len(emptied) >= len(cases)-1
+	})
+	slices.Sort(emptied)
+	r.equal(strings.Join(emptied, " "), "detached dropped emptied loaded rekeyed")
 }

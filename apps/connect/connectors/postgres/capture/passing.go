@@ -39,7 +39,8 @@ func (r *stream) describe(ctx context.Context, described pglogrepl.RelationMessa
 	if hasTopic, err := r.followName(ctx, &described); !hasTopic {
 		return nil, err
 	}
-	t, err := r.db.describe(ctx, &described, r.at.Known[oid], r.at.Layouts[oid].Excluded)
+	t, err := r.db.describe(ctx, &described, r.tables.remembered.captured[oid], r.at.Known[oid],
+		r.at.Layouts[oid].Excluded)
 	if err != nil || r.tables.unknownColumn(t) == "" {
 		return t, err
 	}
@@ -47,14 +48,13 @@ func (r *stream) describe(ctx context.Context, described pglogrepl.RelationMessa
 		return nil, err
 	}
 	now := r.tables.remembered.captured[oid]
-	t, err = r.db.describe(ctx, &described, r.at.Known[oid], r.at.Layouts[oid].Excluded)
+	t, err = r.db.describe(ctx, &described, r.tables.remembered.captured[oid], r.at.Known[oid],
+		r.at.Layouts[oid].Excluded)
 	if err != nil || now == nil {
 		return t, err
 	}
 	if name := r.tables.unknownColumn(t); name != "" {
-		l := r.at.Layouts[oid]
-		l.IsAltered = r.tables.judge(now, core.ValuesChanged.Because(name+" was altered right after it was written"))
-		r.tables.setLayout(oid, l)
+		r.tables.judge(now, core.ValuesChanged.Because(name+" was altered right after it was written"))
 	}
 	return t, nil
 }

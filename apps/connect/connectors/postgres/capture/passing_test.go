@@ -37,6 +37,8 @@ func testKeylessSuccessor(r *rig) {
 	r.exec("ALTER TABLE a RENAME TO b; INSERT INTO b VALUES (2)")
 	r.expect(r.take(2), "b r null null {n:1}", "b r null null {n:2}")
 	r.exec("CREATE TABLE c AS SELECT * FROM b; DROP TABLE b; ALTER TABLE c RENAME TO b")
+	r.contains(r.failure(), "public.b: it must be read again")
+	r.start("accept.loss=public.b")
 	r.take(2)
 	r.contains(r.detail("missing deletes"), "public.b (replaced; it has no key")
 }
@@ -48,5 +50,5 @@ func testReadingAgainByTheLists(r *rig) {
 	r.must(r.open("table.exclude.list=public.a"))
 	r.await("the report", func() bool { return r.offsets[0].Position["missing_deletes"] != nil })
 	r.start()
-	r.expect(r.take(1), "a r {id:1} null {id:1}")
+	r.expect(r.take(2), truncated("a"), "a r {id:1} null {id:1}")
 }

@@ -36,11 +36,8 @@ type position struct {
 	Newest uint32 `json:"newest_table"`
 	// Early has the new tables that are being compared. It is replaced, never changed.
 	Early map[uint32]earlyTable `json:"early_tables"`
-	// Lists is nil in an offset that has none. Added has the tables that a change of the lists has
-	// brought in, and that were unread when the task began.
-	Lists *lists   `json:"lists"`
-	Added []uint32 `json:"added_tables"`
-	// Requests has the snapshots of signals, and Rejected names the latest signals that have failed.
+	// Requests has the snapshots of signals, and Rejected names the latest signals that have
+	// failed.
 	Requests core.Requests[uint32, border] `json:"requests"`
 	Rejected []string                      `json:"failed_signals"`
 	// Database is the identity of the database.
@@ -63,8 +60,8 @@ type position struct {
 	// Known describes the captured tables. It is replaced, never changed.
 	Known map[uint32]known `json:"known"`
 	core.Notes
-	// ReadsOnce makes false the default of snapshot.after.gaps after a rollback to release 0.5.0.
-	ReadsOnce bool `json:"reads_once"`
+	// Excluded has the tables that an exclude list has matched.
+	Excluded excludedTables `json:"excluded_tables"`
 	// Former has the tables that have left their topics. It is replaced, never changed.
 	Former []formerTable `json:"former_tables"`
 	// Layouts describes the columns of the captured tables. It is replaced, never changed.
@@ -81,7 +78,7 @@ type position struct {
 	Guards []guard `json:"guards"`
 
 	// encoded has the JSON of the fields that grow with the tables.
-	encoded struct{ tables, known, layouts, guards encodedField }
+	encoded struct{ tables, known, layouts, guards, excluded encodedField }
 }
 
 // notePlace moves the position to the latest event of a transaction.
@@ -167,6 +164,9 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 	if len(p.Layouts) > 0 {
 		f["layouts"] = p.encoded.layouts.of(p.Layouts)
 	}
+	if len(p.Excluded) > 0 {
+		f["excluded_tables"] = p.encoded.excluded.of(p.Excluded)
+	}
 	if len(p.Guards) > 0 {
 		f["guards"] = p.encoded.guards.of(p.Guards)
 	}
@@ -177,16 +177,16 @@ func (p *position) fields(read map[uint32]membership) connect.Fields {
 		f["border"] = *p.ReadUpTo
 	}
 	if p.OnlyDeletes {
-		// Release 0.3.0 would take the tables for read. This field of Debezium makes it read them all,
-		// and later releases ignore it beside "changes".
+		// Release 0.3.0 would take the tables for read. This field of Debezium makes it read them
+		// all, and later releases ignore it beside "changes".
 		f["snapshot"] = true
 	}
 	if len(p.Requests.Incremental)+len(p.Requests.Blocking) > 0 {
 		f["requests"] = p.Requests
 	}
 	for name, value := range map[string]any{"missing_deletes": p.Stale, "missing_rows": p.Lacking, "altered_columns": p.Altered,
-		"missing_changes": p.Missed, "reads_once": p.ReadsOnce, "former_tables": p.Former,
-		"all_inserts": p.HasAllInserts, "early_tables": p.Early, "lists": p.Lists, "added_tables": p.Added,
+		"missing_changes": p.Missed, "former_tables": p.Former,
+		"all_inserts": p.HasAllInserts, "early_tables": p.Early,
 		"failed_signals": p.Rejected, "snapshot_running": p.IsSnapshot, "final": p.IsFinal, "lsn_message": int64(p.Message),
 		"events": slices.Clone(p.Events), "inherited": p.Inherited, "only_deletes": p.OnlyDeletes, "newest_table": p.Newest} {
 		if !reflect.ValueOf(value).IsZero() {

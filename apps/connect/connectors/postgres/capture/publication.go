@@ -1,12 +1,11 @@
 package capture
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"strings"
-	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/connectors/postgres"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -16,8 +15,8 @@ import (
 const markPrefix = "troupe connect: slot "
 
 // publication is the one that a connector reads. If the connector makes it, it has a twin that
-// publishes no updates and deletes. Tables without a replica identity go there, because PostgreSQL
-// would otherwise refuse to update them.
+// publishes no updates and deletes. A table goes there if none are wanted, or if it cannot get a
+// replica identity, because PostgreSQL would otherwise refuse to update it.
 type publication struct {
 	name string
 	// isOurs is set if the connector has made it, or is to make it.
@@ -27,6 +26,10 @@ type publication struct {
 	isAllTables bool
 	// hasAllInserts is set if the stream also reads [publication.allInserts].
 	hasAllInserts bool
+	// version is the server's.
+	version int
+	// hasGenerated is set if it publishes stored generated columns, or is to be created so.
+	hasGenerated bool
 	// isOwned is set if the user can alter it.
 	isOwned bool
 	// marks has the comments of all publications of the database.
@@ -48,6 +51,22 @@ func (p *publication) names() []string {
 	return []string{p.name}
 }
 
+// coversFull reports whether a table with REPLICA IDENTITY FULL stays writable in the publication.
+func (p *publication) coversFull(t *catalogTable) bool {
+	return p.version < generatedVersion || !slices.ContainsFunc(t.Columns, func(c catalogColumn) bool {
+		return c.Generated == "v" || (c.Generated != "" && !p.hasGenerated)
+	})
+}
+
+// generatedOption begins the options of each of our publications. pgoutput fails if they disagree.
+// One that exists keeps its own, since a change of it is a gap.
+func (p *publication) generatedOption() string {
+	if p.hasGenerated {
+		return "publish_generated_columns = stored, "
+	}
+	return ""
+}
+
 func (o *options) slotMark() string { return markPrefix + o.slot + " of " }
 
 func (o *options) mark() string { return o.slotMark() + o.owner }
@@ -55,13 +74,14 @@ func (o *options) mark() string { return o.slotMark() + o.owner }
 // findPublication looks up the one of publication.name. If another slot's connector has made that,
 // ours has a suffix.
 func (d *database) findPublication(ctx context.Context) (*publication, error) {
-	p := &publication{name: d.Text("publication.name"), marks: map[string]string{}}
+	p := &publication{name: d.Text("publication.name"), marks: map[string]string{}, version: d.version}
 	var name, mark string
-	var isAllTables, isOwned bool
-	allTables := map[string]bool{}
-	err := d.each(ctx, `SELECT pubname, coalesce(obj_description(oid, 'pg_publication'), ''), puballtables, pg_has_role(pubowner, 'USAGE')
-		FROM pg_publication`, nil,
-		[]any{&name, &mark, &isAllTables, &isOwned}, func() {
+	var isAllTables, isOwned, hasGenerated bool
+	allTables, generated := map[string]bool{}, map[string]bool{}
+	err := d.each(ctx, `SELECT pubname, coalesce(obj_description(oid, 'pg_publication'), ''), puballtables,
+			pg_has_role(pubowner, 'USAGE'), to_jsonb(p) @> '{"pubgencols": "s"}' FROM pg_publication p`, nil,
+		[]any{&name, &mark, &isAllTables, &isOwned, &hasGenerated}, func() {
+			generated[name] = hasGenerated
 			p.marks[name] = mark
 			p.isOwned = p.isOwned || isOwned && name == p.name
 			allTables[name] = isAllTables
@@ -80,6 +100,12 @@ func (d *database) findPublication(ctx context.Context) (*publication, error) {
 	p.isMissing = !exists || p.isOurs && !hasTwin
 	p.isAllTables = allTables[p.name]
 	p.hasAllInserts = d.wantsAllInserts(p) && isOfSlot(p.allInserts())
+	p.hasGenerated = d.version >= generatedVersion && d.Bool(generatedSetting)
+	for _, name := range []string{p.allInserts(), p.twin(), p.name} {
+		if isOfSlot(name) || (exists && name == p.name) {
+			p.hasGenerated = generated[name]
+		}
+	}
 	switch {
 	case err != nil:
 	case p.isMissing && d.Text("publication.autocreate.mode") == "disabled":
@@ -99,8 +125,8 @@ func (d *database) createPublication(ctx context.Context, p *publication) error 
 	for i, name := range p.names() {
 		mark, exists := p.marks[name]
 		if !exists {
-			statements += fmt.Sprintf("CREATE PUBLICATION %s WITH (publish_via_partition_root, publish = '%s');", quote(name),
-				[]string{"insert, update, delete, truncate", "insert, truncate"}[i])
+			statements += fmt.Sprintf("CREATE PUBLICATION %s WITH (%spublish_via_partition_root, publish = '%s');", quote(name),
+				p.generatedOption(), []string{"insert, update, delete, truncate", "insert, truncate"}[i])
 		}
 		if mark != d.mark() {
 			statements += markSQL(name, d.mark())
@@ -158,6 +184,9 @@ func (d *database) readMembers(ctx context.Context, p *publication, all map[uint
 			l.isLimited = m.isLimited
 			l.rowFilter = m.rowFilter
 			l.columns = m.columns
+			l.hasColumnList = m.columns != nil && slices.ContainsFunc(l.attributes, func(a attribute) bool {
+				return a.Name != "" && !slices.Contains(m.columns, a.Name)
+			})
 			members[oid] = l
 		}
 		m.columns = nil
@@ -165,77 +194,11 @@ func (d *database) readMembers(ctx context.Context, p *publication, all map[uint
 	return members, err
 }
 
-// list returns the tables. With mayAlter it first brings a managed publication up to date, and
-// without it the tables that would be added count as captured.
-func (d *database) list(ctx context.Context, p *publication, mayAlter bool, begun ...uint32) (*listing, error) {
-	began := time.Now()
-	seen, err := d.readHorizon(ctx)
-	if err != nil {
-		return nil, err
-	}
-	catalog, err := d.readCatalog(ctx, p.name)
-	if err != nil {
-		return nil, err
-	}
-	all := d.listTables(catalog, d.version, begun)
-	if err := d.readLabels(ctx, all); err != nil {
-		return nil, err
-	}
-	members, err := d.readMembers(ctx, p, all)
-	if err != nil {
-		return nil, err
-	}
-	chosen := d.choose(all)
-	var names [][2]string
-	for _, t := range chosen {
-		names = append(names, [2]string{t.Schema, t.Name})
-	}
-	if err := d.checkTopics(names); err != nil {
-		return nil, err
-	}
-	if (d.manages(p) || d.extends(p)) && mayAlter {
-		members, err = d.alterPublication(ctx, p, all, members, chosen)
-		if err != nil {
-			return nil, err
-		}
-	}
-	l := &listing{began: began, horizon: seen, unmatched: d.unmatchedExclusions(all), absent: d.absentTables(all),
-		all: all, captured: map[uint32]*listed{}}
-	if !d.manages(p) {
-		for _, t := range members {
-			if t.obstacle == "" && d.captures(t.Schema, t.Name) {
-				l.captured[t.OID] = t
-			}
-		}
-	}
-	for _, t := range chosen {
-		switch {
-		case l.captured[t.OID] != nil || l.captured[t.Root] != nil:
-		case t.obstacle == "" && d.manages(p) && (members[t.OID] != nil || t.IsOwned && !mayAlter):
-			l.captured[t.OID] = t
-		case d.manages(p):
-			t.obstacle = cmp.Or(t.obstacle, "only its owner can publish it")
-			l.uncaptured = append(l.uncaptured, t)
-		default:
-			t.obstacle = cmp.Or(t.obstacle, "it is not in the publication "+p.name)
-			l.uncaptured = append(l.uncaptured, t)
-		}
-	}
-	for _, t := range l.captured {
-		t.unsentKey = d.unsentKey(t, all)
-		t.unsentColumns = d.unsentColumns(t)
-	}
-	if d.behavior.reportsGaps && !d.manages(p) && !p.isAllTables {
-		if err := d.findBornPublished(ctx, p, l.captured, begun); err != nil {
-			return nil, err
-		}
-	}
-	l.published, err = d.readPublished(ctx, p, l.captured)
-	if omitted := d.omissions(l.published.Revisions[p.name]); omitted != nil {
-		l.omitted = fmt.Sprintf("%s: the publication %s leaves them out, so change its publish, or name them in skipped.operations",
-			strings.Join(omitted, ", "), p.name)
-	}
-	return l, err
+func (l *listed) publishesUpdates() bool { return l.isIdentified && !l.isInsertsOnly }
+
+// mayAdd reports whether a table can go into a publication that the connector manages or extends.
+func (p *publication) mayAdd(t *listed, members map[uint32]*listed) bool {
+	return p.isOurs || ((t.isIdentified || t.awaitsFull) && t.storesRows() && members[t.Root] == nil)
 }
 
 // alterPublication publishes the chosen tables and no others, and returns the members. A table that
@@ -251,16 +214,20 @@ func (d *database) alterPublication(ctx context.Context, p *publication, all, me
 		changes[t] += fmt.Sprintf("ALTER PUBLICATION %s %s TABLE ONLY %s;", quote(name), verb, t.quoted())
 	}
 	for _, t := range chosen {
-		wanted[t.OID] = t.obstacle == "" && (p.isOurs || t.isIdentified && t.storesRows() && members[t.Root] == nil)
+		wanted[t.OID] = t.obstacle == "" && p.mayAdd(t, members)
 	}
 	for _, t := range members {
-		if p.isOurs && (!wanted[t.OID] || t.isIdentified != (t.membership > 0)) {
+		if p.isOurs && (!wanted[t.OID] || (!t.awaitsFull && t.publishesUpdates() != (t.membership > 0))) {
 			alter(t, "DROP", t.membership > 0)
 		}
 	}
 	for _, t := range chosen {
-		if wanted[t.OID] && t.IsOwned && (members[t.OID] == nil || changes[t] != "") {
-			alter(t, "ADD", t.isIdentified)
+		switch {
+		case !wanted[t.OID] || !t.IsOwned || (members[t.OID] != nil && changes[t] == ""):
+		case t.awaitsFull:
+			t.obstacle = lockedObstacle
+		default:
+			alter(t, "ADD", t.publishesUpdates() || !p.isOurs)
 		}
 	}
 	if len(changes) == 0 {
@@ -269,11 +236,11 @@ func (d *database) alterPublication(ctx context.Context, p *publication, all, me
 	for t, statements := range changes {
 		switch err := d.exec(ctx, "SET LOCAL lock_timeout = '2s';"+statements); {
 		case err == nil:
-			t.isWhole = d.behavior.reportsGaps && d.isUnused(ctx, t.OID)
+			t.isWhole = d.isUnused(ctx, t.OID)
 		case postgres.SQLState(err) != lockTimeout && postgres.SQLState(err) != undefinedTable:
 			return nil, fmt.Errorf("the publication of %s cannot be changed: %w", t, err)
 		case members[t.OID] == nil:
-			t.obstacle = "it is locked, and will be tried again"
+			t.obstacle = lockedObstacle
 		}
 	}
 	return d.readMembers(ctx, p, all)

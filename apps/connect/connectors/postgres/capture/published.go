@@ -22,8 +22,8 @@ type revision struct {
 type published struct {
 	// Revisions has those of the publications, by name.
 	Revisions map[string]revision `json:"revisions"`
-	// Routes has, for each table of a publication that the user manages, a hash for each way in which
-	// it is a member: by itself, by a partitioned table above it, or by a schema.
+	// Routes has, for each table of a publication that the user manages, a hash for each way in
+	// which it is a member: by itself, by a partitioned table above it, or by a schema.
 	Routes map[uint32][]uint32 `json:"routes,omitempty"`
 }
 

@@ -70,7 +70,8 @@ type receiver struct {
 type transaction struct {
 	id     uint32
 	commit pglogrepl.LSN
-	// first is the place of its beginning, and message that of its last logical message in the topics.
+	// first is the place of its beginning, and message that of its last logical message in the
+	// topics.
 	first, message pglogrepl.LSN
 	// inherited is zero unless Debezium has written a part of it.
 	inherited lastEvent

@@ -28,14 +28,14 @@ func (s *tableState) takeNames(l *listing) {
 	s.remembered = nil
 }
 
-// moveTopic sends a renamed table to the topic of its new name. With snapshot.after.gaps it is read
+// moveTopic sends a renamed table to the topic of its new name. Unless it is read once, it is read
 // again. Its changes until then go there too, unless it has no key: the reading would repeat those.
 func (s *tableState) moveTopic(t *listed) {
 	k, l := s.at.Known[t.OID], s.at.Layouts[t.OID]
 	s.warnStale(k.Name, withRepeats("renamed", t))
+	s.at.Former = withFormer(s.at.Former, formerTable{t.OID, k.Name}, s.compared)
 	switch {
-	case s.readsOnce:
-		s.at.Former = withFormer(s.at.Former, formerTable{t.OID, k.Name}, s.compared)
+	case s.options.readsOnce(t.String()):
 		s.warnMissed(t.String(), "its earlier changes are in the topic of "+k.Name)
 	case !t.hasKey():
 		s.forget(t.OID)
@@ -71,12 +71,12 @@ func (r *stream) followName(ctx context.Context, described *pglogrepl.RelationMe
 	}
 	now := r.tables.remembered.captured[oid]
 	if now == nil {
-		r.tables.warnLeft(oid, r.tables.remembered)
+		r.tables.warnLeft(oid, 0, r.tables.remembered)
 		r.tables.forget(oid)
 		return false, nil
 	}
-	if r.tables.readsOnce && !r.options.captures(described.Namespace, described.RelationName) &&
-		r.tables.isSuccessor(now) {
+	if !r.options.captures(described.Namespace, described.RelationName) && r.tables.isSuccessor(now) &&
+		r.options.readsOnce(now.String()) {
 		// A migration has copied the rows of the table that this one replaces.
 		r.tables.warnMissed(now.String(), "its changes under the name "+described.Namespace+"."+described.RelationName)
 		return false, nil

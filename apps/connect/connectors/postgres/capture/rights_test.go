@@ -16,6 +16,7 @@ func testRevokedSelect(r *rig) {
 	r.expect(r.take(1), "shop.s.a c {id:2} null {id:2,m:ok}")
 	r.stop()
 	r.exec("INSERT INTO s.a VALUES (3)")
-	r.start()
+	r.contains(r.open(), "public.closed: it cannot be captured")
+	r.start("table.exclude.list=public.closed")
 	r.expect(r.take(1), "shop.s.a c {id:3} null {id:3,m:ok}")
 }

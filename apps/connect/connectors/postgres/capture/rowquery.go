@@ -39,6 +39,16 @@ func (t *table) queryBy(entry *catalogTable, key []int) rowQuery {
 	return q
 }
 
+// only leaves out the results of all but some columns.
+func (q rowQuery) only(columns []int) rowQuery {
+	results := slices.Repeat([]string{"NULL"}, len(q.results))
+	for _, i := range columns {
+		results[i] = q.results[i]
+	}
+	q.results = results
+	return q
+}
+
 // where adds a condition, unless it is empty. A user's condition can end in a comment.
 func (q rowQuery) where(condition string, args ...string) rowQuery {
 	if condition != "" {
@@ -58,8 +68,8 @@ func (q rowQuery) after(key []string) rowQuery {
 
 func (q rowQuery) upTo(key []string) rowQuery { return q.compare("<=", key) }
 
-// compare takes > or <=. A comparison of rows has one operator for all columns, so it is spelled out
-// for a key with operators outside the search path.
+// compare takes > or <=. A comparison of rows has one operator for all columns, so it is spelled
+// out for a key with operators outside the search path.
 func (q rowQuery) compare(operator string, key []string) rowQuery {
 	if !q.hasHiddenOperators() {
 		return q.where(fmt.Sprintf("(%s) %s (%s)", q.order(""), operator, q.parameters(0)), key...)

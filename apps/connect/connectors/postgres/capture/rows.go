@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupe-broker/troupe/apps/connect/connectors/postgres"
+	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
@@ -55,12 +56,21 @@ func (s *source) continueBorder(t *table, l *listed) *border {
 	return b
 }
 
-// beginTable locks a table for a snapshot, and returns it with its size.
+// beginTable locks a table for a snapshot, and returns it with its size. It adds any truncate that
+// is due.
 func (s *source) beginTable(ctx context.Context, n *snapshot, l *listed, progress string) (*table, int64, error) {
 	s.task.Report("snapshot", progress)
-	t, bytes, err := n.lock(ctx, l, s.at.Layouts[l.OID].Excluded, s.options.Bool("snapshot.generated.columns"))
-	if err == nil {
-		s.tables.reportFindings(t)
+	t, bytes, err := n.lock(ctx, l, s.at.Layouts[l.OID].Excluded, s.options.Bool(generatedSetting))
+	if err != nil {
+		return nil, 0, err
+	}
+	s.tables.reportFindings(t)
+	if layout := s.at.Layouts[l.OID]; layout.BeginsWithTruncate {
+		layout.BeginsWithTruncate = false
+		s.tables.setLayout(l.OID, layout)
+		source := s.sender.newSource(t, &n.source)
+		source.Values[core.SourceSnapshot] = "false"
+		err = s.events.AddTruncate(ctx, s.task, &t.Table, source)
 	}
 	return t, bytes, err
 }

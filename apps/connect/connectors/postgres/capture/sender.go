@@ -17,9 +17,10 @@ type sender struct {
 	events  *core.Events
 	feed    *core.Feed
 	at      *position
-	// tables and early are nil with table.sync.
-	tables *tableState
-	early  *comparison
+	// tables, generated and early are nil with table.sync.
+	generated *generatedValues
+	tables    *tableState
+	early     *comparison
 
 	// confirmed is the LSN of the last offset that is durable. The slot never gets a later one.
 	confirmed atomic.Uint64
@@ -32,6 +33,12 @@ func (s *sender) flush(ctx context.Context) error {
 	var read map[uint32]membership
 	if s.tables != nil {
 		s.tables.remember()
+		if s.tables.failure != nil {
+			return s.tables.failure
+		}
+		if err := s.generated.complete(ctx); err != nil {
+			return err
+		}
 		if err := s.early.correctEarlyInserts(ctx); err != nil {
 			return err
 		}

@@ -89,6 +89,9 @@ func (s *source) readSnapshot(ctx context.Context, n *snapshot) error {
 	}
 	s.tables.noteNewest(n.newest)
 	unread := s.tables.unread(n.listing)
+	if s.tables.failure != nil {
+		return s.tables.failure
+	}
 	s.at.IsSnapshot = true
 	for i, l := range unread {
 		progress := fmt.Sprintf("%s, table %d of %d", text.Escape(l.String()), i+1, len(unread))
@@ -119,7 +122,7 @@ func continues(old membership, l *listed) bool {
 // isComplete reports whether all changes of a table have been published since it was read.
 func (s *tableState) isComplete(oid uint32, old membership, l *listing) bool {
 	t := l.captured[oid]
-	return t != nil && continues(old, t) && !s.isInterrupted(t, l)
+	return t != nil && continues(old, t) && (!s.isInterrupted(t, l) || s.options.readsOnce(t.String()))
 }
 
 // unread forgets the tables that are not captured or not complete any more, and returns those to
@@ -128,7 +131,7 @@ func (s *tableState) unread(l *listing) (tables []*listed) {
 	s.takeNames(l)
 	maps.DeleteFunc(s.read, func(oid uint32, m membership) bool {
 		hasJoined := l.captured[oid] == nil && s.compared.captured[oid] != nil // after the listing
-		if hasJoined && (s.readsOnce || l.all[oid] == nil) {
+		if hasJoined && (l.all[oid] == nil || s.options.readsOnce(l.all[oid].String())) {
 			if l.all[oid] != nil {
 				s.warnMissed(l.all[oid].String(), "any changes from while it was not captured")
 			}
@@ -136,7 +139,7 @@ func (s *tableState) unread(l *listing) (tables []*listed) {
 		}
 		hasLeft := !s.isComplete(oid, m, l)
 		if hasLeft {
-			s.warnLeft(oid, l)
+			s.warnLeft(oid, m, l)
 		} else {
 			s.warnInsertsOnly(m, l.captured[oid])
 		}
@@ -146,7 +149,7 @@ func (s *tableState) unread(l *listing) (tables []*listed) {
 	s.rereadsAll = false
 	s.at.OnlyDeletes = false
 	if b := s.at.ReadUpTo; b != nil && (b.IsUnusable || !s.isComplete(b.Table, b.Membership, l)) {
-		s.warnLeft(b.Table, l)
+		s.warnLeft(b.Table, b.Membership, l)
 		s.at.ReadUpTo = nil
 	} else if b != nil {
 		s.warnInsertsOnly(b.Membership, l.captured[b.Table])
@@ -159,6 +162,7 @@ func (s *tableState) unread(l *listing) (tables []*listed) {
 		} else if s.at.ReadUpTo != nil && s.at.ReadUpTo.Table == t.OID {
 			tables = slices.Insert(tables, 0, t)
 		} else {
+			s.refill(t)
 			tables = append(tables, t)
 		}
 	}

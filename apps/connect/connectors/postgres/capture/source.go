@@ -27,6 +27,8 @@ type source struct {
 	early    *comparison
 	sender   *sender
 	feedback feedback
+	// keeper belongs to the goroutine that watches the tables, once that runs.
+	keeper keeper
 	// inherited is nil unless the task has begun with an offset of Debezium.
 	inherited connect.Fields
 }
@@ -56,7 +58,8 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 	} else if len(t.Offsets) > 0 {
 		s.tables.warnStale("all tables", "a new topic.prefix begins without the offset, and "+keylessRepeat)
 	}
-	s.tables.chooseGapRule()
+	s.keeper.failures = map[uint32]identityFailure{}
+	s.tables.isCompacted = func(topic string) (bool, error) { return t.IsCompacted(s.feed.Life, topic) }
 	s.db, err = o.connect(ctx, o.application())
 	if err != nil {
 		return nil, err
@@ -64,7 +67,8 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 	s.feed = core.NewFeed(ctx)
 	s.early = &comparison{options: o, task: t, db: s.db, events: s.events, at: s.at, tables: s.tables,
 		writers: map[uint32][]string{}}
-	s.sender = &sender{options: o, events: s.events, feed: s.feed, at: s.at, tables: s.tables, early: s.early}
+	s.sender = &sender{options: o, events: s.events, feed: s.feed, at: s.at, tables: s.tables, early: s.early,
+		generated: &generatedValues{db: s.db, events: s.events, tables: s.tables}}
 	if o.Text("snapshot.mode") == "initial_only" && s.at.LSN != 0 && !s.at.IsSnapshot {
 		s.tables.publication, err = s.db.findPublication(ctx)
 		s.sender.isFinal.Store(s.at.IsFinal && err == nil)
@@ -92,6 +96,9 @@ func (s *source) run(ctx context.Context, next *snapshot) error {
 	for patience := patienceMin; ; next = nil {
 		var err error
 		if l := s.tables.listing.Load(); next == nil && !s.tables.isCurrent(l) {
+			if s.tables.failure != nil {
+				return s.tables.failure
+			}
 			next, err = s.beginSnapshot(ctx, l, true, patience)
 		}
 		var pause time.Duration

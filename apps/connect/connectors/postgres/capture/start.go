@@ -1,10 +1,9 @@
 package capture
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"time"
 
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
@@ -38,23 +37,12 @@ func (s *source) prepare(ctx context.Context) (begin func() (*snapshot, error), 
 	if err != nil {
 		return nil, err
 	}
-	if err := s.db.setIdentities(ctx); err != nil {
-		return nil, err
-	}
-	if err := s.db.createPublication(ctx, s.tables.publication); err != nil {
-		return nil, err
-	}
-	begun := slices.Collect(maps.Keys(s.tables.read))
-	if s.at.ReadUpTo != nil {
-		begun = append(begun, s.at.ReadUpTo.Table)
-	}
-	l, err := s.db.list(ctx, s.tables.publication, true, begun...)
+	l, err := s.publish(ctx)
 	if err != nil {
 		return nil, err
 	}
 	s.tables.share(l)
 	s.tables.compareSettings()
-	s.at.compareLists(s.options, l, s.tables.hasRows)
 	isNew := s.at.LSN == 0
 	s.sender.confirmed.Store(uint64(s.at.LSN))
 	s.tables.rereadsAll = !isNew && !s.at.IsSnapshot && s.options.Text("snapshot.mode") == "always"
@@ -94,6 +82,34 @@ func (s *source) prepare(ctx context.Context) (begin func() (*snapshot, error), 
 	}, nil
 }
 
+// publish brings the publication, its trigger and the replica identities up to date, unless tables
+// would lose changes. A first start that is refused creates nothing.
+func (s *source) publish(ctx context.Context) (l *listing, err error) {
+	p, r := s.tables.publication, s.tables.recall()
+	if err := s.db.setIdentities(ctx, p, r); err != nil {
+		return nil, err
+	}
+	if p.isMissing {
+		_, losses, err := s.db.findFirstLosses(ctx, p, r)
+		if err := cmp.Or(err, s.options.checkLosses(losses)); err != nil {
+			return nil, err
+		}
+	}
+	if s.options.needsTrigger(p) {
+		s.keeper.triggerObstacle, err = s.db.installTrigger(ctx, s.options.keepingTriggerSQL(p))
+	}
+	if err == nil {
+		err = s.db.createPublication(ctx, p)
+	}
+	if err == nil {
+		l, err = s.db.list(ctx, p, &s.keeper, r)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return l, s.options.checkLosses(s.options.findLosses(l, p))
+}
+
 // resume finds the publication and the slot. It forgets the position if snapshot.mode=when_needed
 // must begin again.
 func (s *source) resume(ctx context.Context) (state slot, err error) {
@@ -120,8 +136,9 @@ func (s *source) resume(ctx context.Context) (state slot, err error) {
 		s.task.Report("read again", gap+"; "+keylessRepeat)
 		if s.at.Database != s.db.identity {
 			s.at.Layouts = nil // its tables have other OIDs
+			s.at.Excluded = nil
 		}
-		*s.at = position{Notes: core.Notes{Stale: s.at.Stale, Missed: s.at.Missed}, ReadsOnce: s.at.ReadsOnce,
+		*s.at = position{Notes: core.Notes{Stale: s.at.Stale, Missed: s.at.Missed}, Excluded: s.at.Excluded,
 			Layouts: s.at.Layouts}
 		s.tables.noteStale("all tables", "read again after a gap")
 		clear(s.tables.read)

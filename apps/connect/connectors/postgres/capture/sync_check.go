@@ -24,8 +24,8 @@ func (d *database) checkSync(ctx context.Context) error {
 	positions := d.ownPositions()
 	state, ofSlot := d.readOwnSlot(ctx, len(positions) > 0)
 	errs := append(d.checkSyncServer(ctx, state), ofSlot)
-	// After the first start, a refusal would leave the slot unread. A table stops by itself then, and
-	// the status has the risks.
+	// After the first start, a refusal would leave the slot unread. A table stops by itself then,
+	// and the status has the risks.
 	if slices.ContainsFunc(positions, func(at connect.Fields) bool { return at["sync"] != nil }) {
 		return errors.Join(errs...)
 	}
@@ -53,7 +53,7 @@ func (d *database) checkSync(ctx context.Context) error {
 		}
 	}
 	if names == nil {
-		errs = append(errs, d.checkTables(&listing{})...)
+		errs = append(errs, d.checkTables(&listing{}, nil)...)
 	}
 	return errors.Join(append(errs, d.CheckTopicNames(names))...)
 }

@@ -43,6 +43,7 @@ func (p *position) inheritGuards(old *position) {
 	}
 	if p.Database == old.Database {
 		p.Sync.Newest = old.Sync.Newest
+		p.Excluded = old.Excluded
 		return
 	}
 	for i := range p.Guards {
@@ -51,9 +52,9 @@ func (p *position) inheritGuards(old *position) {
 }
 
 // leaveSync returns the position of a connector whose table.sync is switched off. It begins again,
-// and keeps only the protected columns.
+// and keeps only the protected columns and tables.
 func (p *position) leaveSync() position {
-	next := position{Layouts: map[uint32]layout{}}
+	next := position{Layouts: map[uint32]layout{}, Excluded: p.Excluded}
 	for _, g := range p.Guards {
 		next.Layouts[g.OID] = layout{Excluded: g.Protected}
 	}

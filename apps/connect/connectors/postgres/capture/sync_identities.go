@@ -157,6 +157,16 @@ func (d *database) restoreIdentity(ctx context.Context, t *catalogTable, former 
 	return d.alterLocked(ctx, t, "ACCESS EXCLUSIVE", "ALTER TABLE "+t.from()+" REPLICA IDENTITY "+clause, failures)
 }
 
+// returnIdentity leaves FULL for good to a table whose other publications have come to need it.
+func (d *database) returnIdentity(ctx context.Context, t *catalogTable, entries ledger, failures int) error {
+	if err := d.restoreIdentity(ctx, t, entries[t.OID], failures); err != nil && err != errHarmful {
+		return err
+	}
+	old := maps.Clone(entries)
+	delete(entries, t.OID)
+	return d.writeLedger(ctx, old, entries)
+}
+
 // restoreIdentities undoes REPLICA IDENTITY FULL, unless another sync has the table in its ledger.
 func (d *database) restoreIdentities(ctx context.Context) error {
 	const attemptsMax = 10

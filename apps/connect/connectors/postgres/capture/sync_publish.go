@@ -75,7 +75,7 @@ type publishFailure struct {
 // without it, and those whose copies lack rows.
 func (p *publisher) reportTables(ctx context.Context, all []*catalogTable) (err error) {
 	if p.triggerObstacle == "" {
-		p.triggerObstacle, err = p.installTrigger(ctx)
+		p.triggerObstacle, err = p.installTrigger(ctx, fmt.Sprintf(triggerSQL, p.syncPublication(), p.ledgerName(), ""))
 	}
 	chosen := p.chooseSynced(all)
 	p.report(tablestatus.UnprotectedMigrations, describeUnprotected(p.triggerObstacle, chosen, p.version))
@@ -157,16 +157,6 @@ func (p *publisher) reportKept(l ledgers, all []*catalogTable, wanted map[uint32
 	p.report(tablestatus.FullIdentity, core.Abridge(names, ": it keeps REPLICA IDENTITY FULL until the sync has its "+
 		"event trigger, so its updates write more WAL, and a publication's column list would make them fail"))
 	return kept
-}
-
-// returnIdentity leaves FULL for good to a table whose other publications have come to need it.
-func (p *publisher) returnIdentity(ctx context.Context, t *catalogTable, entries ledger, failures int) error {
-	if err := p.restoreIdentity(ctx, t, entries[t.OID], failures); err != nil && err != errHarmful {
-		return err
-	}
-	old := maps.Clone(entries)
-	delete(entries, t.OID)
-	return p.writeLedger(ctx, old, entries)
 }
 
 // lockPatience is how long writers may queue behind a lock request after some failed attempts.

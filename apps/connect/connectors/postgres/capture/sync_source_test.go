@@ -369,15 +369,16 @@ func TestGeneratedColumnsStayWritable(t *testing.T) {
 		CREATE TABLE whole (id int PRIMARY KEY, n int, c int GENERATED ALWAYS AS (n)); CREATE TABLE bare (id int, n int);
 		ALTER TABLE whole REPLICA IDENTITY FULL; CREATE PUBLICATION theirs FOR TABLE keyed (id);
 		CREATE PUBLICATION outbox FOR ALL TABLES WITH (publish = 'insert', publish_via_partition_root)`)
-	r.start()
+	r.start("accept.loss=public.whole")
 	r.drain()
 	r.stop()
 	for _, table := range []string{"keyed", "whole", "bare"} {
 		r.exec(fmt.Sprintf("ALTER TABLE %s ADD d int GENERATED ALWAYS AS (n); UPDATE %[1]s SET n = 1; DELETE FROM %[1]s",
 			table))
 	}
-	r.equal(r.value("SELECT string_agg(relname, ' ') FROM pg_class WHERE relreplident = 'f'"), "whole")
+	r.equal(r.value("SELECT string_agg(relname, ' ' ORDER BY relname) FROM pg_class WHERE relreplident = 'f'"), "bare whole")
 	r.must(remove(r.Context(), r.task()))
+	r.equal(r.value("SELECT string_agg(relname, ' ') FROM pg_class WHERE relreplident = 'f'"), "whole")
 	r.exec("DROP PUBLICATION theirs", "ALTER TABLE keyed DROP CONSTRAINT keyed_pkey; DELETE FROM keyed")
 }
 

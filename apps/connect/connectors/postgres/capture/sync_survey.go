@@ -27,7 +27,12 @@ func (s *syncer) survey(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, r := range s.noteCatalog(all, s.at.updateGuards(s.options, all), seen) {
+	guards := s.at.updateGuards(s.options, all)
+	s.at.Excluded = s.options.nextExcluded(s.at.Excluded, all, func(t *catalogTable) bool {
+		return s.sync.Table(t.Schema, t.Name) != nil
+	})
+	s.task.Report(withheldDetail, s.at.Excluded.describe(all))
+	for _, r := range s.noteCatalog(slices.DeleteFunc(all, s.at.Excluded.withholds), guards, seen) {
 		if err := s.db.examine(ctx, r); err != nil {
 			return err
 		}

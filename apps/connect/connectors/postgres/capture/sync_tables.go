@@ -44,7 +44,8 @@ type review struct {
 	// newParts has the partitions that the generation lacks.
 	newParts []newPart
 
-	// refusal is why the table cannot be synced. If it is empty, table and shape describe its events.
+	// refusal is why the table cannot be synced. If it is empty, table and shape describe its
+	// events.
 	refusal string
 	table   *table
 	shape   *tablesync.Shape

@@ -34,6 +34,7 @@ func TestSyncSource(t *testing.T) {
 		"writer": testSyncOpenWriter, "switched": testSyncSwitched, "random": testSyncRandomColumns,
 		"busy": testSyncBusyKeyless, "neighbors": testSyncBesidePublications, "subscriber": testSyncOfASubscriber,
 		"returned": testSyncReturnsIdentities, "together": testSyncsReturnIdentitiesTogether,
+		"extension": testSyncKeyOfAnExtension, "withheld": testSyncExcludedTable, "declared": testSyncInnerTypes,
 		"owner": testSyncWithoutSuperuser, "keyed": testSyncKeyAddedWhileStopped, "unlogged": testSyncSetUnlogged,
 		"heirs": testSyncNamesInheritedRows, "promoted": testSyncOnceAsSuperuser,
 		"upgraded": testSyncUpgradedWithoutSuperuser,

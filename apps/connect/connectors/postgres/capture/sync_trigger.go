@@ -15,14 +15,16 @@ import (
 // table that has lost its key, and of a table with FULL that has gained a virtual column. The next
 // statement of the same migration would fail before a sync can react, so an event trigger takes
 // such a table out of the publication. That ends its generation like any other removal.
+// Ordinary capture installs the same trigger, with [keepingSQL].
 //
 // A user who may not create event triggers has no equivalent. The server checks the identity before
 // any table trigger fires, and nothing but a table's own removal cascades to its publications. FULL
 // for all tables would trade this fault for others, and multiply the WAL. So the status names the
 // tables at risk, and only a sync of release 0.6.0 keeps the FULL that it has.
 
-// triggerSQL is the body of the trigger's function, for a publication and a ledger. After a
-// statement it alters only tables that the migration has locked. Its errors become warnings.
+// triggerSQL is the body of the trigger's function, for a publication, a ledger and a further
+// step. After a statement it alters only tables that the migration has locked. Its errors become
+// warnings.
 //
 // A published table cannot be made unlogged, nor can its virtual column get another expression.
 // Before such a statement, only its text shows the table. A false match costs a reading.
@@ -60,7 +62,7 @@ BEGIN
 				AND (prrelid = c.oid OR prrelid IN (SELECT relid FROM pg_partition_ancestors(c.oid))))
 	LOOP
 		EXECUTE 'ALTER TABLE ONLY ' || altered || ' REPLICA IDENTITY DEFAULT';
-	END LOOP;
+	END LOOP;%[3]s
 	FOR altered IN SELECT c.oid FROM pg_class c JOIN pg_publication_rel ON prrelid = c.oid
 			JOIN pg_publication p ON p.oid = prpubid
 		WHERE c.oid = ANY (locked) AND pubname = '%[1]s' AND CASE relreplident
@@ -74,6 +76,39 @@ BEGIN
 EXCEPTION WHEN OTHERS THEN
 	RAISE WARNING 'the publication %[1]s cannot follow this migration: %%', SQLERRM;
 END`
+
+// keepingSQL is the further step for ordinary capture. A table that has lost its key gets FULL and
+// stays published, since its topic would lack the changes of a gap.
+const keepingSQL = `
+	FOR altered IN SELECT c.oid FROM pg_class c, pg_publication p
+		WHERE c.oid = ANY (locked) AND relkind IN ('r', 'p') AND relreplident <> 'f' AND pubname = '%[1]s'
+			AND current_setting('` + askedIdentitySetting + `', true) IS DISTINCT FROM 'on'
+			AND EXISTS (SELECT FROM pg_publication_rel
+				WHERE prpubid = p.oid AND prrelid IN (c.oid, pg_partition_root(c.oid)))
+			AND NOT EXISTS (SELECT ` + identityIndexSQL + `)
+			AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND NOT attisdropped
+				AND (attgenerated = 'v' OR attgenerated = 's' AND to_jsonb(p) ->> 'pubgencols' = 'n'))
+	LOOP
+		BEGIN
+			IF NOT EXISTS (SELECT FROM pg_publication WHERE pubname = '%[2]s') THEN
+				CREATE PUBLICATION %[2]s WITH (publish = '');
+			END IF;
+			EXECUTE 'COMMENT ON PUBLICATION %[2]s IS ' || quote_literal((
+				SELECT coalesce(obj_description(p.oid, 'pg_publication'), '{}')::jsonb
+					|| jsonb_build_object(c.oid::text, jsonb_build_object('kind', relreplident, 'needed', true))
+				FROM pg_publication p, pg_class c WHERE pubname = '%[2]s' AND c.oid = altered));
+		EXCEPTION WHEN OTHERS THEN
+			RAISE WARNING '%% will keep REPLICA IDENTITY FULL: %%', altered, SQLERRM;
+		END;
+		EXECUTE 'ALTER TABLE ONLY ' || altered || ' REPLICA IDENTITY FULL';
+	END LOOP;`
+
+// askedIdentitySetting is on while the connector sets an identity that the user has asked for.
+const askedIdentitySetting = "troupe.sets_identity"
+
+func (o *options) keepingTriggerSQL(p *publication) string {
+	return fmt.Sprintf(triggerSQL, p.name, o.ledgerName(), fmt.Sprintf(keepingSQL, p.name, o.ledgerName()))
+}
 
 // refusedPattern captures the schema and the name in ALTER TABLE ... SET UNLOGGED or EXPRESSION.
 const refusedPattern = `alter\s+table\s+(?:if\s+exists\s+)?(?:only\s+)?(?:("[^"]+"|[a-z_][\w$]*)\.)?` +
@@ -94,8 +129,8 @@ func (o *options) dropTriggerSQL() string {
 //
 // The function runs with the sync's rights. So the schema is always new, and no other user can have
 // prepared it.
-func (d *database) installTrigger(ctx context.Context) (obstacle string, err error) {
-	name, body := d.triggerName(), fmt.Sprintf(triggerSQL, d.syncPublication(), d.ledgerName())
+func (d *database) installTrigger(ctx context.Context, body string) (obstacle string, err error) {
+	name := d.triggerName()
 	var isCurrent, isDisabled bool
 	err = d.each(ctx, `SELECT prosrc = $2, evtenabled = 'D' FROM pg_event_trigger JOIN pg_proc p ON p.oid = evtfoid
 		WHERE evtname = $1`, []any{name, body}, []any{&isCurrent, &isDisabled}, func() {})

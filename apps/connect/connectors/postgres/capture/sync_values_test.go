@@ -3,6 +3,7 @@
 package capture
 
 import (
+	"fmt"
 	"github.com/troupe-broker/troupe/apps/connect/tables/tablestatus"
 )
 
@@ -79,4 +80,45 @@ func testSyncUndecodable(r *syncRig) {
 	r.exec("INSERT INTO u VALUES (2)")
 	r.awaitRows("u", "TABLE u")
 	r.awaitRows("v", "TABLE v")
+}
+
+func testSyncKeyOfAnExtension(r *syncRig) {
+	r.exec(`CREATE SCHEMA x; CREATE EXTENSION citext SCHEMA x;
+		CREATE TABLE t (n int, k x.citext, v int, g int GENERATED ALWAYS AS (v) STORED, PRIMARY KEY (n, k));
+		INSERT INTO t SELECT i % 2, chr(65 + i % 26 + i % 3 / 2 * 32) || i, 0 FROM generate_series(1, 600) i`)
+	r.start()
+	r.awaitEqual()
+	r.exec("UPDATE t SET v = 1 WHERE k::text LIKE '%7'")
+	r.awaitEqual()
+	r.expectReadings("t", 1)
+}
+
+func testSyncExcludedTable(r *syncRig) {
+	r.exec(plainTable, "CREATE TABLE secret"+keyed+"; INSERT INTO secret VALUES (1)")
+	r.start("table.exclude.list=public.secret")
+	r.awaitPhase("t", tablestatus.Following)
+	r.stop()
+	r.exec("ALTER TABLE secret RENAME TO open")
+	r.start()
+	r.awaitText("public.open (was public.secret): put the new name in an exclude list, or in "+renamedSetting,
+		func() string { return fmt.Sprint(r.detail(withheldDetail)) })
+	r.catchUp()
+	r.equal(fmt.Sprint(r.detail(tablestatus.SyncPrefix+"public.open")), "<nil>")
+	r.start(renamedSetting + "=public.open")
+	r.awaitEqual()
+}
+
+func testSyncInnerTypes(r *syncRig) {
+	r.exec(`CREATE TYPE ref AS (n int, target regclass); CREATE TABLE t (id int PRIMARY KEY, refs ref[]);
+		CREATE TYPE wordrange AS RANGE (subtype = text)`)
+	r.contains(check(r.Context(), r.task()), "refs has the type regclass")
+	r.must(visit(r.Context(), r.task(), func(d *database) error {
+		use := typeUse{Modifier: -1}
+		r.must(d.scan(r.Context(), "SELECT 'wordmultirange'::regtype::oid", nil, &use.Type))
+		all, err := d.readDeclared(r.Context(), []typeUse{use})
+		r.must(err)
+		inner := all[0].Parts[0]
+		r.equal(fmt.Sprint(inner.Name, " ", inner.Kind, " ", inner.Parts[0].Name), "wordrange range text")
+		return nil
+	}))
 }

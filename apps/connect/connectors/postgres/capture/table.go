@@ -20,6 +20,8 @@ type table struct {
 	// allowed has the Fields, and the columns that are left out because they may be excluded ones.
 	allowed    []int
 	uniqueness uniqueness
+	// unsent has the places of the generated columns that pgoutput leaves out, in ascending order.
+	unsent []int
 	// boxedSchema and boxedName spare an allocation for each event.
 	boxedSchema, boxedName any
 }
@@ -35,8 +37,10 @@ func bareTable(schema, name string, columns []column) *table {
 
 // describe returns a table as the stream describes it. The catalog adds what the stream lacks, for
 // the columns that still have their name and type. The key of a dropped table is the known one.
-func (d *database) describe(ctx context.Context, r *pglogrepl.RelationMessage, k known, excluded exclusions) (*table, error) {
-	current, err := d.readColumns(ctx, r.RelationID, false)
+// l is nil unless the table is captured now.
+func (d *database) describe(ctx context.Context, r *pglogrepl.RelationMessage, l *listed, k known,
+	excluded exclusions) (*table, error) {
+	current, err := d.readColumns(ctx, r.RelationID, l != nil && l.hasGenerated)
 	if err != nil {
 		return nil, err
 	}
@@ -67,11 +71,19 @@ func (d *database) describe(ctx context.Context, r *pglogrepl.RelationMessage, k
 		}
 		columns[i] = c
 	}
+	var unsent []int
+	if l != nil && !l.hasColumnList {
+		columns, unsent = withGenerated(columns, current)
+	}
 	t, err := d.newTable(ctx, r.RelationID, r.Namespace, r.RelationName, columns, excluded)
-	if err == nil && current == nil && k.IsDeferred && slices.Equal(t.Key, t.ownKey()) && t.Key != nil {
+	if err != nil {
+		return nil, err
+	}
+	t.unsent = unsent
+	if current == nil && k.IsDeferred && slices.Equal(t.Key, t.ownKey()) && t.Key != nil {
 		t.uniqueness = uniqueAtCommit
 	}
-	return t, err
+	return t, nil
 }
 
 func findColumn(columns []column, name string) int {
@@ -94,7 +106,10 @@ func (d *database) newTable(ctx context.Context, oid uint32, schema, name string
 			t.Partition = new(int32)
 		}
 	}
-	err := d.chooseFields(ctx, t, excluded)
+	err := d.readInputs(ctx, t)
+	if err == nil {
+		err = d.chooseFields(ctx, t, excluded)
+	}
 	if err != nil {
 		return nil, err
 	}

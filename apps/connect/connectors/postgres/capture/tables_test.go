@@ -7,19 +7,20 @@ func testTables(r *rig) {
 		CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE parts_low PARTITION OF parts FOR VALUES FROM (0) TO (10);
 		CREATE TABLE history_made (id int, n int, m int GENERATED ALWAYS AS (n + 1) STORED, PRIMARY KEY (id, m));
 		INSERT INTO history_made VALUES (1, 1), (1, 2); INSERT INTO history VALUES (1); INSERT INTO parts VALUES (1)`)
-	r.start("table.include.list=public.hist.*, public.parts, public.new.{1,2}, public.fleeting")
+	r.start("table.include.list=public.hist.*, public.parts, public.new.{1,2}, public.fleeting",
+		"accept.loss=public.(fleeting|history_made)")
 	r.expect(r.drain(), "history r null null {n:1}", "parts r {id:1} null {id:1}")
 	r.equal(r.value("SELECT string_agg(pubname || ' ' || tablename, ', ' ORDER BY tablename) FROM pg_publication_tables"),
-		"dbz_publication_inserts history, dbz_publication parts")
-	r.contains(r.detail("inserts only"), "public.history")
+		"dbz_publication history, dbz_publication parts")
 	r.contains(r.detail("not captured"), "public.fleeting (it is unlogged)")
 	r.contains(r.detail("not captured"), "public.history_made (its key has a generated column")
 
 	r.exec("UPDATE history SET n = 2", "INSERT INTO history VALUES (3)", "INSERT INTO private VALUES (1)", "INSERT INTO parts VALUES (2)",
 		"CREATE TABLE new1 (id int); INSERT INTO new1 VALUES (1)")
-	r.expect(r.take(3), "history c null null {n:3}", "parts c {id:2} null {id:2}", "new1 r null null {id:1}")
-	r.exec("ALTER TABLE history REPLICA IDENTITY FULL; ALTER TABLE new1 ADD PRIMARY KEY (id); UPDATE new1 SET id = 2")
-	r.expect(r.take(1), "new1 r {id:2} null {id:2}")
+	r.expect(r.take(4), "history u null {n:1} {n:2}", "history c null null {n:3}",
+		"parts c {id:2} null {id:2}", "new1 r null null {id:1}")
+	r.exec("ALTER TABLE new1 ADD PRIMARY KEY (id); UPDATE new1 SET id = 1")
+	r.expect(r.take(1), "new1 u {id:1} null {id:1}")
 	r.exec("UPDATE history SET n = 4 WHERE n = 3", "INSERT INTO new1 VALUES (3)", "DROP TABLE new1")
 	r.expect(r.drain(), "history u null {n:3} {n:4}", "new1 c {id:3} null {id:3}")
 
@@ -56,10 +57,9 @@ func testCheck(r *rig) {
 	r.must(check(r.Context(), r.task()))
 	r.must(check(r.Context(), r.task("table.include.list=public.history", "skipped.operations=u,d")))
 	for setting, want := range map[string]string{
-		`table.include.list=public\.history`:   "table.include.list: public.history has no primary key",
 		"table.include.list=items":             "table.include.list: the database has none of these tables",
 		"table.exclude.list=(":                 `table.exclude.list: "(" is no regular expression`,
-		"message.key.columns=public.items:n":   "message.key.columns: PostgreSQL does not send this key with a delete",
+		"message.key.columns=public.items:n":   "the replica identity of public.items lacks a part of the key n",
 		"message.key.columns=public.items:x":   "message.key.columns: public.items has no column x",
 		"publication.autocreate.mode=disabled": "publication.name: there is no publication dbz_publication",
 		"column.exclude.list=items.n":          "write SCHEMA.TABLE.COLUMN",
@@ -73,15 +73,11 @@ func testCheck(r *rig) {
 		r.contains(check(r.Context(), r.task(setting)), want)
 	}
 	r.equal(r.value("SELECT count(*) FROM pg_publication"), "0")
-	r.exec("CREATE TABLE late (id int PRIMARY KEY DEFERRABLE)")
-	r.contains(check(r.Context(), r.task("table.include.list=public.late")), "public.late has a deferrable primary key")
 	r.exec(`CREATE TABLE "заказы" (id int PRIMARY KEY); CREATE TABLE "товары" (id int PRIMARY KEY)`)
 	r.contains(check(r.Context(), r.task()), "public.заказы and public.товары would share a topic")
-	const warn, delimiter = "topic.collisions=warn", "topic.delimiter=_"
-	r.contains(check(r.Context(), r.task(warn)), "would share a topic")
-	r.exec(`DROP TABLE late, "заказы"; CREATE SCHEMA public_a; CREATE TABLE public_a.b (id int PRIMARY KEY);
+	const delimiter = "topic.delimiter=_"
+	r.exec(`DROP TABLE "заказы"; CREATE SCHEMA public_a; CREATE TABLE public_a.b (id int PRIMARY KEY);
 		CREATE TABLE a_b (id int PRIMARY KEY)`)
 	r.contains(check(r.Context(), r.task(delimiter)), "would share a topic")
-	r.must(check(r.Context(), r.task(delimiter, warn)))
-	r.contains(r.detail("shared topic"), "public_a_b")
+	r.must(check(r.Context(), r.task(delimiter, "accept.loss=public.a_b")))
 }

@@ -15,17 +15,16 @@ type tableState struct {
 	task        *connect.SourceTask
 	at          *position
 	publication *publication
+	isCompacted func(topic string) (bool, error)
 
 	// read has the position's tables. [tableState.setRead] changes it.
 	read map[uint32]membership
 	// rereadsAll is set until snapshot.mode=always has begun its snapshot.
 	rereadsAll bool
-	// readsOnce is set without snapshot.after.gaps.
-	readsOnce bool
+	// failure is nil until a migration or a gap stops the task. No batch is flushed after it.
+	failure error
 	// firstTables has the tables that the position has begun with, if this task has begun it.
 	firstTables map[uint32]*listed
-	// truncates counts the skipped truncates.
-	truncates int
 	// found has the subjects of the findings so far, by detail.
 	found core.Findings
 	// renamedExclusions is the detail "still excluded".
@@ -51,7 +50,7 @@ func (s *tableState) isCurrent(l *listing) bool {
 	s.followPublished(l)
 	s.passGaps(l)
 	s.admit(s.compared)
-	return !s.at.IsSnapshot && !s.rereadsAll && len(s.at.Requests.Blocking) == 0 &&
+	return s.failure == nil && !s.at.IsSnapshot && !s.rereadsAll && len(s.at.Requests.Blocking) == 0 &&
 		maps.EqualFunc(s.read, l.captured, func(m membership, t *listed) bool {
 			return m == t.membership && !s.isRenamed(t) && !s.isInterrupted(t, l) && !s.at.Layouts[t.OID].IsAltered
 		})

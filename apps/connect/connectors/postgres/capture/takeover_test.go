@@ -128,7 +128,6 @@ func testLaterTables(r *rig) {
 	r.exec("CREATE TABLE second (id int PRIMARY KEY); INSERT INTO second VALUES (1); CREATE TABLE third AS SELECT 1 AS n")
 	r.start()
 	r.expect(r.drain(), "second c {id:1} null {id:1}")
-	r.java.Defaults[gapsSetting] = "true" // as in edition 0.4
 	r.start("table.include.list=public.*")
 	r.expect(r.take(1), "third r null null {n:1}")
 }

@@ -153,6 +153,9 @@ func (o *options) intervalCodec() codec {
 		if max(seconds, -seconds) >= math.MaxInt64/1_000_000-60 || strings.HasSuffix(text, "infinity") {
 			return nil, false
 		}
+		if p[0]|p[1] != 0 && !o.HasExactHeaders {
+			return o.Misfit(seconds*1e6+p[5], text, "an interval has months, which its field would count as 30.4375 days")
+		}
 		return seconds*1e6 + p[5], !o.HasExactHeaders || p[0]|p[1]|p[2] == 0
 	})
 }

@@ -44,7 +44,7 @@ func (r *stream) reselect(ctx context.Context, t *table, row []cell) ([]cell, er
 	}
 	present := slices.Clone(row)
 	for _, i := range t.Fields {
-		if t.columns[i].cast != "" {
+		if t.columns[i].cast != "" && !slices.Contains(t.unsent, i) {
 			r.events.CopyRow(present[i:i+1], values[i:])
 		}
 	}

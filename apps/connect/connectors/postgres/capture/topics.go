@@ -13,7 +13,7 @@ func listTopics(ctx context.Context, t *connect.Task) (topics []string, err erro
 		if err != nil {
 			return err
 		}
-		l, err := d.list(ctx, p, false)
+		l, err := d.list(ctx, p, nil, recall{})
 		if err != nil {
 			return err
 		}
@@ -24,24 +24,4 @@ func listTopics(ctx context.Context, t *connect.Task) (topics []string, err erro
 		return nil
 	})
 	return topics, err
-}
-
-// checkTopics fails if two tables map to one topic. topic.collisions=warn passes only the
-// collisions that topic.delimiter causes, since no release has accepted the others.
-func (o *options) checkTopics(names [][2]string) error {
-	err := o.CheckTopicNames(names)
-	if err == nil || o.Text("topic.collisions") != "warn" {
-		return err
-	}
-	dotted := make([][2]string, len(names))
-	for i, name := range names {
-		dotted[i][1] = name[0] + "." + name[1]
-	}
-	if o.CheckTopicNames(dotted) != nil {
-		return err
-	}
-	if o.report != nil {
-		o.report("shared topic", err.Error())
-	}
-	return nil
 }

@@ -3,13 +3,12 @@ package capture
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/connectors/postgres"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // watch keeps the publication and the listing up to date, also while the stream waits. Its queries
@@ -25,14 +24,19 @@ func (s *source) watch(ctx context.Context) error {
 	}
 	action, interval := s.options.Text("heartbeat.action.query"), s.options.Duration("heartbeat.interval.ms")
 	var acted time.Time
+	var losses lastingLosses
 	for pause := time.Second; ; {
 		if !delay.For(ctx, pause) {
 			return context.Cause(ctx)
 		}
 		began := time.Now()
-		captured := slices.Collect(maps.Keys(s.tables.listing.Load().captured))
-		switch l, err := d.list(ctx, s.tables.publication, true, captured...); {
+		switch l, err := d.list(ctx, s.tables.publication, &s.keeper, s.tables.listing.Load().recall); {
 		case err == nil:
+			var due []connect.Loss
+			losses, due = losses.next(s.options.findLosses(l, s.tables.publication), began)
+			if err := s.options.checkLosses(due); err != nil {
+				return err
+			}
 			s.tables.share(l)
 		case postgres.SQLState(err) != lockTimeout:
 			return fmt.Errorf("the tables cannot be listed: %w", err)
