@@ -21,6 +21,9 @@ import (
 
 const rowsOnly = " include.schema.changes=false"
 
+// debeziumsLosses accepts the losses of Debezium's defaults: truncates, migrations and zero dates.
+const debeziumsLosses = "skipped.operations=t snapshot.altered.tables=false exact.value.headers=false "
+
 // binlogConfigurations are the [usualConfigurations] of MySQL and MariaDB.
 var binlogConfigurations = []struct {
 	name     string
@@ -217,7 +220,7 @@ func (s *binlogShops) capture(w workerProcess, b *broker.Broker) {
 			"database.hostname=127.0.0.1", "database.port=" + server.Port, "database.user=root",
 			fmt.Sprint("database.server.id=", s.connectors), "database.include.list=shop", "topic.prefix=cdc_" + c.name,
 			"schema.history.internal.kafka.topic=history." + c.name,
-			"schema.history.internal.kafka.bootstrap.servers=" + b.Addr}, strings.Fields(c.settings))
+			"schema.history.internal.kafka.bootstrap.servers=" + b.Addr}, strings.Fields(debeziumsLosses+c.settings))
 	}
 }
 

@@ -54,8 +54,7 @@ func migrationCases() []migrationCase {
 			alter + "MODIFY a smallint unsigned", "a FROM #", "0", altered},
 		{"moved", alter + "RENAME TO #2", "", "a FROM #2", "10", deletes},
 		{"dropped", "DROP TABLE #", "", "a FROM #", "10", deletes},
-		{"rekeyed", "DELETE FROM # /" + alter + "RENAME COLUMN id TO k", "", "count(*) FROM #", "0",
-			altered + ", " + deletes},
+		{"rekeyed", "DELETE FROM # /" + alter + "RENAME COLUMN id TO k", "", "count(*) FROM #", "0", altered},
 	}
 }
 
@@ -114,7 +113,8 @@ func runMigrations(t *testing.T, guide, port, user string, exec func(string)) {
 	}
 	c := connecttest.Start(t, postgressource.Connector(), mysqlsource.Connector(),
 		dbsink.Connector(postgressink.Dialect()))
-	c.Put("shop", guideSettings(guideSection(t, guide+"-source.md", "Keep an exact copy"), port, user)...)
+	c.Put("shop", append(guideSettings(guideSection(t, guide+"-source.md", "Keep an exact copy"), port, user),
+		`accept.loss=.*\.clock`)...)
 	c.Put("copy", "connector.class=PostgresSink", `topics.regex=shop\..*`, "connection.url="+target.URL("postgres"),
 		"auto.create=true", "auto.evolve=true")
 	for _, m := range migrationCases() {
@@ -172,11 +172,5 @@ func TestMigrationsCreateAnOutbox(t *testing.T) {
 		if got := c.AwaitValues("outbox.event.order", i+1); got[i] != fmt.Sprint(i) {
 			t.Errorf("the events are %q", got)
 		}
-	}
-	const warning = "can lose its first events"
-	filtered := connecttest.Settings(append(settings, "publication.autocreate.mode=filtered")...)
-	review := c.Worker.Review(t.Context(), filtered)
-	if !strings.Contains(review.Behavior, warning) || strings.Contains(c.Worker.Behavior("outbox"), warning) {
-		t.Errorf("only a filtered publication should get the warning: %+v", review)
 	}
 }

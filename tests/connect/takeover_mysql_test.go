@@ -120,7 +120,8 @@ func (m *binlogMove) create(name string, id int, more ...string) {
 	put(m.t, m.java, name, []string{"connector.class=io.debezium.connector." + class, "database.hostname=127.0.0.1",
 		"database.port=" + m.server.Port, "database.user=root", fmt.Sprint("database.server.id=", id),
 		"topic.prefix=" + name, "database.include.list=shop", "schema.history.internal.kafka.topic=history." + name,
-		"schema.history.internal.kafka.bootstrap.servers=" + m.broker.Addr}, more)
+		"schema.history.internal.kafka.bootstrap.servers=" + m.broker.Addr,
+		"snapshot.altered.tables=false"}, more) // Debezium reads no table again
 }
 
 func (m *binlogMove) checkRefusals(name string) {

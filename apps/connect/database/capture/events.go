@@ -173,6 +173,17 @@ func (e *Events) acceptsMisfit(t *Table, c *Column, image cdc.Image, cause strin
 	return err == nil
 }
 
+// checkNullKey fails the batch at a row whose key other rows can have too.
+func (e *Events) checkNullKey(t *Table, row []Cell) {
+	for _, i := range t.Key {
+		if row[i].Kind == NullCell && e.err == nil {
+			e.err = e.options.Losses.Check(connect.Loss{Table: t.String(), Column: t.Columns[i].Name,
+				Cause:  "it is NULL in a record's key, so different rows could replace each other",
+				Remedy: "choose another key with message.key.columns"})
+		}
+	}
+}
+
 // decode returns some columns of a row. It marks the values that are not exact.
 func (e *Events) decode(t *Table, s *connect.Schema, columns []int, row []Cell, image cdc.Image) *connect.Struct {
 	v := e.NewStruct(s)
@@ -234,6 +245,9 @@ func (e *Events) Add(t *Table, op any, before, after []Cell, source *connect.Str
 	}
 	if row != nil && t.Key != nil {
 		key = e.decode(t, s.key, t.Key, row, cdc.After)
+		if t.HasNullableKey {
+			e.checkNullKey(t, row)
+		}
 	}
 	if len(e.isNull) > 0 {
 		s = t.variant(e.isNull)

@@ -74,6 +74,7 @@ func TestMigrationsAreRepairedOrStop(t *testing.T) {
 		{RowsRemoved, "keyless", "", "stop"},
 		{RowsRemoved, "compacted", "", "stop"},
 		{RowsRemoved, "", "snapshot.mode=no_data", "stop"},
+		{RowsRemoved, "", overridesSetting + "=shop.a " + overridesSetting + ".shop.a=query", "stop"},
 		{RowsRemoved, "", "skipped.operations=t", deletes},
 		{RowsRemoved, "", "skipped.operations=u,d", deletes},
 		{RowsRemoved, "", "snapshot.altered.tables=false", deletes},

@@ -19,6 +19,8 @@ type Table struct {
 	Columns      []*Column
 	// Key has the places in Columns of the fields of a key, and is nil without one.
 	Key []int
+	// HasNullableKey is set if the key is unique only in the rows in which it has no null.
+	HasNullableKey bool
 	// Partition is nil unless equal keys can have different hashes. One partition keeps their order.
 	Partition *int32
 	// Source describes the field "source".

@@ -81,6 +81,9 @@ func (o *Options) judgeNewValues(m Migration, v *Verdict) error {
 		}
 	}
 	note.Cause = cmp.Or(altered, added, m.causeOf(DefaultAdded))
+	if v.ReadsAgain {
+		note.Cause = cmp.Or(note.Cause, m.causeOf(RowsRemoved, KeyChanged))
+	}
 	if altered == "" && added == "" && !v.ReadsAgain && o.isGiven(defaultsSetting, "false") {
 		blocked = o.becauseOf(defaultsSetting)
 	}
@@ -142,6 +145,8 @@ func (o *Options) obstacleToTruncate(m Migration, needsReading bool) obstacle {
 		return o.becauseOf("skipped.operations")
 	case m.IsCompacted:
 		return obstacle{reason: "its topic is compacted"}
+	case needsReading && o.Overrides[m.Table] != "":
+		return obstacle{reason: "its own query may not read all rows again"}
 	case needsReading && unread != obstacle{}:
 		return obstacle{reason: unread.reason}
 	}

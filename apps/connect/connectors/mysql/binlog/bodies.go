@@ -104,6 +104,14 @@ func (e *Event) LogsCascades(isMariaDB bool) bool {
 	return !isMariaDB && c.number(flagsBytes)&useSQLForeignKey != 0
 }
 
+// SkipsForeignKeys reports whether rows were written with foreign_key_checks=0, so nothing cascaded.
+func (e *Event) SkipsForeignKeys() bool {
+	const noForeignKeyChecks = 1 << 1
+	c := cursor{rest: e.Body}
+	c.bytes(tableIDBytes)
+	return c.number(flagsBytes)&noForeignKeyChecks != 0
+}
+
 // TableName returns the names in a table map.
 func (e *Event) TableName() (database, table string, err error) {
 	c := cursor{rest: e.Body}

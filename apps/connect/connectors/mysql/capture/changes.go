@@ -31,7 +31,7 @@ type mappedTable struct {
 	layout binlog.Layout
 	// oldRow and newRow are buffers.
 	oldRow, newRow []core.Cell
-	// definition and logged are set by the sync, which also reads rows of tables without events.
+	// definition and logged are set by matchLayout, for rows that may have no events.
 	definition *schema.Table
 	logged     *replication.TableMapEvent
 }
@@ -43,6 +43,7 @@ func (s *source) mapTable(e *binlog.Event) (err error) {
 	m := &mappedTable{event: binlog.Event{Body: bytes.Clone(e.Body)}}
 	m.name.Database, m.name.Table, err = e.TableName()
 	m.isCaptured = s.tables.isCaptured(m.name)
+	delete(s.topics.empty, foldedName(m.name))
 	s.mapped[e.TableID()] = m
 	return err
 }
@@ -63,7 +64,10 @@ func (s *source) describe(ctx context.Context, m *mappedTable) error {
 	known := s.tables.history.Table(m.name)
 	s.tables.history.Put(definition)
 	if known != nil && known.Unknown == "" && !slices.EqualFunc(known.Columns, definition.Columns, isSameColumn) {
-		s.judge(definition, core.NotUnderstood.Because("its columns have changed without DDL in the binlog"))
+		err := s.judge(definition, core.NotUnderstood.Because("its columns have changed without DDL in the binlog"))
+		if err != nil {
+			return err
+		}
 	}
 	m.isCaptured = !definition.IsSequence
 	m.oldRow = make([]core.Cell, len(definition.Columns))
@@ -74,10 +78,12 @@ func (s *source) describe(ctx context.Context, m *mappedTable) error {
 
 func (s *source) applyRows(ctx context.Context, e *binlog.Event, kind binlog.Kind) error {
 	const statementEnd = 1<<24 - 1 // the table ID of an event without rows
-	if err := s.noticeUnloggedCascades(ctx, e, kind); err != nil {
-		return err
-	}
 	m := s.mapped[e.TableID()]
+	if m != nil && s.tracker == nil && kind != binlog.Insert && !e.LogsCascades(s.log.IsMariaDB) {
+		if err := s.checkCascades(ctx, m, e, kind); err != nil {
+			return err
+		}
+	}
 	switch {
 	case m == nil && e.TableID()&statementEnd == statementEnd:
 		return nil

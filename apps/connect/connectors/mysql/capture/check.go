@@ -31,6 +31,8 @@ type checker struct {
 	errs   []error
 	// hasSynced is set once table.sync has begun. A table's fault then stops only that table.
 	hasSynced bool
+	// hasStarted is set if the connector has an offset in this server's log.
+	hasStarted bool
 }
 
 func newChecker(ctx context.Context, o *options, db *mysql.Conn) (*checker, error) {
@@ -60,6 +62,9 @@ func check(ctx context.Context, t *connect.Task) error {
 	}
 	if o.syncsTables {
 		c.hasSynced = t.FindPositions != nil && len(t.FindPositions("table_sync", syncVersion)[t.Name]) > 0
+	}
+	if identity, _, err := readIdentity(ctx, db); err == nil && t.FindPositions != nil { // checkServer reports it
+		c.hasStarted = len(t.FindPositions("server_identity", identity)[t.Name]) > 0
 	}
 	err = cmp.Or(db.ExecAll(ctx, "SET lock_wait_timeout = 1"), c.checkServer(ctx), c.checkTables(ctx))
 	if errors.Is(staleIfBusy(err), errStale) {
@@ -101,7 +106,7 @@ func (c *checker) checkServer(ctx context.Context) error {
 	if c.syncsTables && v.omitsReplicated() {
 		c.refuse("database.hostname", replicaRemedy)
 	}
-	if v["server_id"] == fmt.Sprint(c.readerID) && !c.behavior.acceptsFaultyTables {
+	if v["server_id"] == fmt.Sprint(c.readerID) && !c.behavior.acceptsServersID {
 		c.refuse("database.server.id", "that is the server's own ID: choose another, or remove the setting")
 	}
 	_, err = readEnd(ctx, c.db)
@@ -134,8 +139,10 @@ func (c *checker) checkTables(ctx context.Context) error {
 		return !c.captures(t.Name) || t.IsSequence
 	})
 	c.checkNamed(ctx, tables)
+	defined := &definitions{options: c.options, db: c.db, history: history, dialect: dialect,
+		hasStrictKeys: !c.behavior.acceptsNullableKeys}
 	if c.syncsTables {
-		return c.checkSynced(ctx, &definitions{options: c.options, history: history, dialect: dialect})
+		return c.checkSynced(ctx, defined)
 	}
 	for i, t := range tables {
 		if i == 0 || tables[i-1].Name.Database != t.Name.Database {
@@ -143,9 +150,9 @@ func (c *checker) checkTables(ctx context.Context) error {
 			c.checkCompressed(ctx, t.Name.Database)
 			c.checkLocks(ctx, t.Name)
 		}
-		c.checkTable(ctx, t)
+		c.checkTable(ctx, defined.withKey(t))
 	}
-	return c.db.ExecAll(ctx, "DO 0") // reports a lost connection
+	return cmp.Or(c.checkCascades(ctx, defined), c.db.ExecAll(ctx, "DO 0")) // reports a lost connection
 }
 
 // checkNamed looks for what the lists name, since the catalog hides it from a user without grants.
@@ -161,7 +168,7 @@ func (c *checker) checkNamed(ctx context.Context, tables []*schema.Table) {
 		if isFull && c.captures(name) && c.needs(checkSyntax(ctx, c.db, touchQuery(name)), "SELECT", quoteTable(name)) {
 			continue
 		}
-		if !c.behavior.acceptsFaultyTables {
+		if !c.behavior.awaitsTables {
 			c.refuse("table.include.list", "the captured databases have no table %q: write DATABASE.TABLE", p.Name)
 		}
 	}
@@ -180,9 +187,6 @@ func (c *checker) checkNamed(ctx context.Context, tables []*schema.Table) {
 
 // checkLogged refuses a database that the server's filters keep from the binlog.
 func (c *checker) checkLogged(ctx context.Context, database string) {
-	if c.behavior.acceptsFaultyTables && c.databases.Include == nil && c.Tables.Include == nil {
-		return // the server's filter stands in for the lists
-	}
 	row, err := c.db.QueryRow(ctx, "SHOW MASTER STATUS")
 	if mysql.Code(err) == mysql.CodeSyntax {
 		row, _ = c.db.QueryRow(ctx, "SHOW BINARY LOG STATUS") // checkServer reports a refusal
@@ -255,7 +259,7 @@ func (c *checker) checkTable(ctx context.Context, definition *schema.Table) {
 	for _, custom := range c.Keys {
 		for _, p := range custom.Columns {
 			exists := slices.ContainsFunc(t.Columns, func(c *core.Column) bool { return p.MatchString(c.Name) })
-			if custom.Table.Names(name.String()) && !exists && !c.behavior.acceptsFaultyTables {
+			if custom.Table.Names(name.String()) && !exists && !c.behavior.awaitsTables {
 				c.refuse("message.key.columns", "%s has no column %s", name, p.Source)
 			}
 		}

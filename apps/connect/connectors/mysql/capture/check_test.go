@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -82,21 +83,51 @@ func TestAdviceForRDS(t *testing.T) {
 	}
 }
 
-// testCascadesAreLoggedOrReported is about clickhouse-sink-connector#421.
-func testCascadesAreLoggedOrReported(r *rig) {
+// testCascadesAreLoggedOrStop is about clickhouse-sink-connector#421.
+func testCascadesAreLoggedOrStop(r *rig) {
 	const child = " (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES parent (id)"
 	r.useAccount("")
-	r.exec("CREATE TABLE parent (id INT PRIMARY KEY)", "CREATE TABLE early"+child+" ON DELETE CASCADE)",
-		"CREATE TABLE plain"+child+")")
+	r.exec("CREATE TABLE parent (id INT PRIMARY KEY, n INT)", "CREATE TABLE moved"+child+" ON UPDATE CASCADE)",
+		"CREATE TABLE plain"+child+")", "INSERT parent VALUES (1, 0), (2, 0), (3, 0), (4, 0)", "INSERT moved VALUES (2)")
 	r.start("snapshot.mode=no_data", "skipped.operations=c", "tombstones.on.delete=false",
 		"table.exclude.list=DB.parent")
-	r.exec("CREATE TABLE late"+child+" ON DELETE CASCADE)", "INSERT parent VALUES (1)", "INSERT early VALUES (1)",
-		"DELETE FROM parent")
-	records := r.drain()
-	if reported := r.detail("cascades without events"); reported == "" {
-		r.expect(records, "early d {id:1} {id:1} null")
-	} else {
-		r.expect(records)
-		r.contains(reported, "cascades.early, cascades.late: ")
+	r.must(check(r.Context(), r.task()))
+	r.exec("UPDATE parent SET n = 1", "DELETE FROM parent WHERE id = 3")
+	r.expect(r.drain())
+	r.exec("CREATE TABLE late"+child+" ON DELETE CASCADE)", "INSERT late VALUES (1)", "SET foreign_key_checks = 0",
+		"DELETE FROM parent WHERE id = 4", "SET foreign_key_checks = 1")
+	r.expect(r.drain())
+	r.exec("DELETE FROM parent WHERE id = 1")
+	if slices.Equal(r.db.Rows("SHOW VARIABLES LIKE 'innodb_native_foreign_keys'"), []string{"innodb_native_foreign_keys|OFF"}) {
+		r.must(check(r.Context(), r.task()))
+		r.expect(r.drain(), "late d {id:1} {id:1} null")
+		return
 	}
+	const deleted = "cascades.late: a foreign key cascades a delete in cascades.parent"
+	r.contains(check(r.Context(), r.task()), deleted)
+	running := r.task()
+	running.FindPositions = func(string, string) map[string][]connect.Fields {
+		return map[string][]connect.Fields{r.name: {{}}}
+	}
+	r.must(check(r.Context(), running))
+	r.expectStop(deleted, "accept.loss=DB.late")
+	r.must(check(r.Context(), r.task()))
+	r.expect(r.drain())
+	r.exec("UPDATE parent SET id = 5")
+	r.contains(r.failure(), "cascades.moved: a foreign key cascades an update of cascades.parent.id")
+}
+
+func testMasksCoverWhatTheyMatch(r *rig) {
+	const mask = "column.mask.with.2.chars=DB.a."
+	r.asDebezium()
+	r.exec(`CREATE TABLE a (id CHAR(3) PRIMARY KEY, card_holder TEXT, card_number BIGINT, email VARCHAR(9),
+		domain VARCHAR(9) AS (SUBSTRING_INDEX(email, '\'@', -1)) VIRTUAL)`, "INSERT a (id, email) VALUES ('k', 'a@b')")
+	for pattern, refusal := range map[string]string{"card_.*": "a.card_number is no text column",
+		"id": "record keys would show it", "email": "a.domain is computed from the masked column email"} {
+		r.contains(check(r.Context(), r.task(mask+pattern)), refusal)
+		r.must(check(r.Context(), r.task(mask+pattern, "strict.masks=false")))
+	}
+	r.streaming("include.schema.changes=false", mask+"(email|domain|x)")
+	r.exec("ALTER TABLE a ADD x TEXT", "ALTER TABLE a ADD y TEXT AS (LOWER(x)) VIRTUAL")
+	r.contains(r.failure(), "a.y is computed from the masked column x")
 }

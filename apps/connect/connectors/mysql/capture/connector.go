@@ -46,7 +46,7 @@ func settings() []connect.Setting {
 				"database.history.store.only.monitored.tables.ddl"},
 			Doc: "Whether that topic has only the DDL of captured tables."},
 		core.Toggle("include.query", "false", "Whether events have the statement that caused them."),
-		core.Toggle("include.query.with.masks", "true", "Whether include.query may be set beside masks, which it bypasses."),
+		core.Toggle("include.query.with.masks", "false", "Whether include.query may be set beside masks, which it bypasses."),
 		{Name: "gtid.source.includes", Doc: "Expressions for the servers in GTIDs whose rows are captured."},
 		{Name: "gtid.source.excludes", Doc: "Expressions for the servers in GTIDs whose rows are left out."},
 		core.Toggle("gtid.source.filter.dml.events", "true", "Whether those lists apply to rows, besides failovers."),

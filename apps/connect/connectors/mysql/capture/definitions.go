@@ -34,8 +34,6 @@ type definitions struct {
 	sourceSchema *connect.Schema
 	// hasStrictKeys is [scope.HasStrictKeys].
 	hasStrictKeys bool
-	// sharesTopics is set if tables shared a topic before the task began.
-	sharesTopics bool
 	// generations is nil without table.sync. It also knows the tables that are gone.
 	generations *core.Sync
 }
@@ -72,7 +70,31 @@ func (s *source) loadDefinitions(ctx context.Context, replacesAll bool) (isCompl
 		s.tables.history.Put(&unknown)
 	}
 	s.tables.protectAll()
-	return altered == nil, err
+	return altered == nil, cmp.Or(err, s.tables.completeInputs(ctx))
+}
+
+// completeInputs gives generated columns the inputs that their masks depend on, if an earlier
+// release or Debezium has stored their definitions.
+func (s *definitions) completeInputs(ctx context.Context) error {
+	lacksInputs := func(c schema.Column) bool { return c.IsGenerated && c.Inputs == nil }
+	for _, t := range s.history.Tables() {
+		if !s.options.HasMasks() || !slices.ContainsFunc(t.Columns, lacksInputs) || !s.isCaptured(t.Name) {
+			continue
+		}
+		current, err := s.dialect.ReadTable(schema.On(ctx, s.db), t.Name)
+		if err != nil {
+			return err
+		}
+		complete := *t
+		complete.Columns = slices.Clone(t.Columns)
+		for _, c := range cmp.Or(current, t).Columns {
+			if at := t.Position(c.Name); at >= 0 && lacksInputs(t.Columns[at]) {
+				complete.Columns[at].Inputs = c.Inputs
+			}
+		}
+		s.history.Put(&complete)
+	}
+	return nil
 }
 
 // findAltered returns the tables that DDL names between a place and the end of the log.

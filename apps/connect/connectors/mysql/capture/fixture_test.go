@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/binlog"
+	"github.com/troupe-broker/troupe/apps/connect/tables/tablestatus"
 	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
@@ -34,6 +35,7 @@ type rig struct {
 	// java is nil under the connector's own class name.
 	java        *connect.JavaClass
 	directories connect.Directories
+	isCompacted bool
 
 	source connect.Source
 	// offsets are the committed ones, by partition. records are those that drain has not returned.
@@ -101,9 +103,13 @@ func (r *rig) task(settings ...string) *connect.Task {
 	for i := range all {
 		all[i] = strings.ReplaceAll(all[i], "DB.", r.name+".")
 	}
-	config, err := r.java.NewConfig(Connector().Settings, connecttest.Settings(all...))
+	config, err := r.java.NewConfig(append(Connector().Settings, connect.Setting{Name: connect.AcceptLossSetting}),
+		connecttest.Settings(all...))
 	r.must(err)
-	return &connect.Task{Group: "group", Name: r.name, Count: 1, Config: config, Directories: r.directories,
+	losses, err := connect.NewLosses(config)
+	r.must(err)
+	losses.Report = func(l connect.Loss) { r.details.Store(tablestatus.AcceptedLosses, l.Name()+": "+l.Cause) }
+	return &connect.Task{Group: "group", Name: r.name, Count: 1, Config: config, Directories: r.directories, Losses: losses,
 		Log:    slog.New(slog.NewTextHandler(io.MultiWriter(r.Output(), &r.logged), nil)),
 		Report: func(name, value string) { r.details.Store(name, value) }}
 }
@@ -121,7 +127,7 @@ func (r *rig) tryStart(settings ...string) (err error) {
 	r.source, err = open(r.Context(), &connect.SourceTask{Task: *r.task(),
 		Offsets:     slices.Collect(maps.Values(r.offsets)),
 		ReadTopic:   func(context.Context, string, int64, func([]byte)) (int64, error) { return 0, connect.ErrNoTopic },
-		IsCompacted: func(context.Context, string) (bool, error) { return false, nil }})
+		IsCompacted: func(context.Context, string) (bool, error) { return r.isCompacted, nil }})
 	return err
 }
 
@@ -199,6 +205,16 @@ func (r *rig) failure() (err error) {
 		err = r.poll()
 	}
 	return err
+}
+
+// expectStop checks that the source fails with a text, also after a restart, and gets past it with
+// further settings.
+func (r *rig) expectStop(want string, settings ...string) {
+	r.Helper()
+	r.contains(r.failure(), want)
+	r.start()
+	r.contains(r.failure(), want)
+	r.start(settings...)
 }
 
 // field returns a part of a key or value as JSON without quotes.

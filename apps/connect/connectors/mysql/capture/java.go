@@ -19,8 +19,10 @@ const (
 type behavior struct {
 	// flavor is the connector's name in events. If it is empty, the server decides.
 	flavor string
-	// acceptsFaultyTables leaves the faults of tables and keys to the status, so validation passes.
-	acceptsFaultyTables bool
+	// awaitsTables lets the lists name tables and columns that do not exist yet.
+	awaitsTables bool
+	// acceptsServersID lets database.server.id be the server's own.
+	acceptsServersID bool
 	// acceptsNullableKeys makes a unique index the key even if its columns can be null.
 	acceptsNullableKeys bool
 	// survivesHeartbeatError reports a refused heartbeat.action.query and goes on.
@@ -35,7 +37,8 @@ func behaviorOf(c connect.Config) behavior {
 	}
 	return behavior{
 		flavor:                 flavorName(c.JavaClass() == mariaDBClass),
-		acceptsFaultyTables:    true,
+		awaitsTables:           true,
+		acceptsServersID:       true,
 		acceptsNullableKeys:    true,
 		survivesHeartbeatError: true,
 		keepsFirstMark:         true,
@@ -62,11 +65,9 @@ func debezium(class string) connect.JavaClass {
 	return connect.JavaClass{
 		Name: class,
 		Defaults: map[string]string{
-			"include.schema.changes":  "true",
-			"enable.time.adjuster":    "true",
-			"optional.columns":        "false",
-			"snapshot.altered.tables": "false",
-			"snapshot.added.tables":   "false",
+			"include.schema.changes": "true",
+			"optional.columns":       "false",
+			values.UnsignedSetting:   "long",
 		},
 		Settings: slices.Concat(common, harmless, connect.Refused(core.NeedsJava, "post.processors"), []connect.Setting{
 			takeoverSetting(),
@@ -84,6 +85,15 @@ func debezium(class string) connect.JavaClass {
 
 func differences(c connect.Config) []string {
 	all := []string{"the tables' definitions are kept in the offsets, and no schema history topic is written"}
+	if !c.Has("skipped.operations") {
+		all = append(all, "truncates are sent, unless you set skipped.operations=t")
+	}
+	if !c.Has("snapshot.altered.tables") {
+		all = append(all, "a table is read again after DDL has changed its rows, unless you set snapshot.altered.tables=false")
+	}
+	if !c.Has("exact.value.headers") {
+		all = append(all, "a value that its field cannot hold, such as a zero date, stops the task until you set exact.value.headers")
+	}
 	if c.Bool("include.schema.changes") {
 		all = append(all, "the schema change topic has only DDL of the captured databases")
 	}

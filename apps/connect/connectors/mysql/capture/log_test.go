@@ -192,7 +192,7 @@ func testStartModes(r *rig) {
 	r.start("snapshot.mode=initial", "table.include.list=DB.a,DB.b")
 	r.expect(r.drain(), "b r {id:1} null {id:1}")
 	r.asDebezium()
-	r.start("table.include.list=")
+	r.start("table.include.list=", "snapshot.added.tables=false")
 	r.expect(r.drain())
 	r.contains(r.detail("changes without events"), "modes.c (added to the lists without a snapshot)")
 }

@@ -99,7 +99,7 @@ func hasName(columns []string, name string) bool {
 // changesOf returns what consumers of a name's topic have no events for.
 func (m *migration) changesOf(name schema.Name) (changes []core.Change) {
 	old, t, origin := m.earlier[name], m.tables.history.Table(name), m.origins[name]
-	if moved := m.statement.MovedRows; moved != "" && old != nil {
+	if moved := m.statement.MovedRows; moved != "" && old != nil && t != nil {
 		changes = append(changes, core.RowsRemoved.Because(moved))
 	}
 	if t != nil && slices.Contains(m.statement.Filled, name) {
@@ -110,12 +110,14 @@ func (m *migration) changesOf(name schema.Name) (changes []core.Change) {
 	}
 	switch successor := slices.IndexFunc(m.names, func(n schema.Name) bool { return m.origins[n] == name }); {
 	case old == nil:
-	case successor >= 0 && m.names[successor] != name:
+	case successor >= 0 && t == nil:
+		changes = append(changes, core.TableGone.Because("renamed to "+m.names[successor].String()))
+	case successor >= 0:
 		changes = append(changes, core.RowsRemoved.Because("renamed to "+m.names[successor].String()))
 	case t == nil:
-		changes = append(changes, core.RowsRemoved.Because("dropped"))
-	case old.Unknown == "":
-		changes = append(changes, core.RowsRemoved.Because("dropped by CREATE OR REPLACE"))
+		changes = append(changes, core.TableGone.Because("dropped"))
+	case old.Unknown == "": // else it may be from the catalog of a later time
+		changes = append(changes, core.TableEmptied.Because("dropped by CREATE OR REPLACE"))
 	}
 	if origin != name && origin != (schema.Name{}) {
 		kind := core.RowsAdded
@@ -150,7 +152,7 @@ func (m *migration) compare(name schema.Name, old, t *schema.Table) (changes []c
 	if hasOtherForm {
 		changes = append(changes, core.KeyChanged.Because(core.OtherKeyForm))
 	} else if hasOtherSchema {
-		changes = append(changes, core.KeyChanged.Because(core.OtherKeySchema))
+		changes = append(changes, core.KeyRedeclared.Because(core.OtherKeySchema))
 	}
 	if m.origins[name] != name && hasNewUniqueIndex(old, t) { // the tools copy with INSERT IGNORE
 		changes = append(changes, core.RowsRemoved.Because("only if rows were duplicates in the new unique index"))

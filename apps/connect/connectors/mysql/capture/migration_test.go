@@ -17,9 +17,12 @@ func TestMigrations(t *testing.T) {
 	runCases(t, servers.StartMariaDB(t), map[string]func(*rig){
 		"tools": testWorkingTables, "copied": testCopiedTableKeepsMasks, "nullable": testNullableIndex,
 		"shared": testSharedTopic, "alerts": testLossesRaiseAlerts, "unseen": testUnseenChanges,
-		"swapped": testSwappedTables, "edition": testDefaultsOfEdition05,
+		"swapped": testSwappedTables, "keyless": testMigrationWithoutKey, "recreated": testRecreatedTable,
+		"rekeyed": testRetypedKey, "debezium": testMigrationsUnderDebeziumsName,
 	})
 }
+
+const truncated = "a t null null null"
 
 func testWorkingTables(r *rig) {
 	const columns, archive = " (id int PRIMARY KEY, secret text, n int)", "lhma_2026_01_02_03_04_05_678_a"
@@ -37,11 +40,10 @@ func testWorkingTables(r *rig) {
 	r.exec("ALTER TABLE a ADD n int")
 	r.expect(r.drain(), "a r {id:1} null {id:1,n:null}")
 	r.exec("RENAME TABLE a TO _a_del, " + archive + " TO a")
-	r.expect(r.drain(), "a r {id:1} null {id:1,n:5}")
+	r.expect(r.drain(), truncated, "a r {id:1} null {id:1,n:5}")
 	r.exec("CREATE TABLE _a_new LIKE a", "ALTER TABLE _a_new CHANGE n m int, ADD UNIQUE (m)",
 		"INSERT INTO _a_new SELECT * FROM a", "RENAME TABLE a TO _a_old, _a_new TO a")
-	r.expect(r.drain(), "a r {id:1} null {id:1,m:5}")
-	r.contains(r.detail(tablestatus.MissingDeletes), "the new unique index")
+	r.expect(r.drain(), truncated, "a r {id:1} null {id:1,m:5}") // the new index may have lost duplicates
 }
 
 func testCopiedTableKeepsMasks(r *rig) {
@@ -60,8 +62,7 @@ func testSwappedTables(r *rig) {
 	r.exec("RENAME TABLE a TO c, c TO a")
 	r.expect(r.drain())
 	r.exec("RENAME TABLE a TO c, b TO a, c TO b")
-	r.expect(r.drain(), "a r {id:2} null {id:2}", "b r {id:1} null {id:1}")
-	r.contains(r.position().Stale, "[swapped.a (renamed to swapped.b) swapped.b (renamed to swapped.a)]")
+	r.expect(r.drain(), truncated, "b t null null null", "a r {id:2} null {id:2}", "b r {id:1} null {id:1}")
 }
 
 func (r *rig) storedScope() connect.Fields {
@@ -84,7 +85,9 @@ func testNullableIndex(r *rig) {
 	r.start()
 	r.exec("INSERT INTO a VALUES (2)")
 	r.expect(r.drain(), "a c {n:2} null {n:2}")
-	r.contains(r.detail(core.KeyNotUnique), "nullable.a (its key can be NULL)")
+	r.exec("INSERT INTO a VALUES (NULL)")
+	r.expectStop("nullable.a.n: it is NULL in a record's key", "accept.loss=DB.a.n")
+	r.expect(r.drain(), "a c {n:null} null {n:null}")
 }
 
 func testSharedTopic(r *rig) {
@@ -93,21 +96,18 @@ func testSharedTopic(r *rig) {
 	r.contains(r.tryStart(), refusal)
 	r.streaming("table.exclude.list=DB.a_")
 	r.contains(r.tryStart("table.exclude.list="), refusal)
-	delete(r.storedScope(), "lists") // an earlier release has captured both
-	r.streaming()
-	r.contains(r.detail(tablestatus.MissingRows), refusal)
+	r.streaming("accept.loss=DB.a_")
+	r.contains(r.detail(tablestatus.AcceptedLosses), "shared.a_: it shares a topic")
 }
 
 func testLossesRaiseAlerts(r *rig) {
 	r.exec(plainTable, "CREATE TABLE b (n int)")
-	r.streaming()
-	r.exec("TRUNCATE a", "RENAME TABLE b TO c", "ALTER TABLE a ADD n int DEFAULT 1",
-		"CREATE TABLE d (id int, FOREIGN KEY (id) REFERENCES a (id) ON DELETE CASCADE)")
+	r.streaming("skipped.operations=t", "snapshot.added.defaults=false", "accept.loss=DB.c")
+	r.exec("TRUNCATE a", "RENAME TABLE b TO c", "ALTER TABLE a ADD n int DEFAULT 1")
 	r.expect(r.drain())
 	r.details.Clear()
 	r.streaming()
 	r.contains(r.detail(tablestatus.MissingDeletes), "alerts.a (truncated")
-	r.contains(r.detail(tablestatus.MissingDeletes), "alerts.d (only if a foreign key")
 	r.contains(r.detail(tablestatus.MissingRows), "alerts.c (renamed from alerts.b)")
 	r.contains(r.detail(tablestatus.MissingValues), "alerts.a")
 	r.exec("DROP DATABASE alerts")
@@ -125,14 +125,51 @@ func testUnseenChanges(r *rig) {
 	r.expect(r.drain()[1:], "a r {id:1} null {id:1,v:y,n:5}")
 }
 
-func testDefaultsOfEdition05(r *rig) {
-	r.exec("CREATE TABLE a (id int PRIMARY KEY, v int)", "INSERT INTO a VALUES (1, 2)")
-	r.streaming("snapshot.altered.scope=values", "topic.collisions=warn")
-	r.exec("ALTER TABLE a CHANGE v w int", "RENAME TABLE a TO b_", "CREATE TABLE b$ LIKE b_")
+func testMigrationWithoutKey(r *rig) {
+	r.streaming()
+	r.exec("CREATE TABLE b (n int)", "ALTER TABLE b ADD m int NOT NULL", "RENAME TABLE b TO a", "INSERT INTO a VALUES (1, 2)")
+	r.expect(r.drain(), "a c null null {n:1,m:2}")
+	r.exec("ALTER TABLE a ADD x int DEFAULT 3", "INSERT INTO a VALUES (4, 5, 6)")
+	r.expectStop("keyless.a: copies would differ (x was added with a default)", "accept.loss=DB.a")
+	r.expect(r.drain(), "a c null null {n:4,m:5,x:6}")
+	r.contains(r.detail(tablestatus.MissingValues), "keyless.a")
+}
+
+func testRecreatedTable(r *rig) {
+	r.exec(plainTable, "INSERT INTO a VALUES (1)")
+	r.streaming()
+	r.exec("DROP TABLE a")
 	r.expect(r.drain())
-	r.contains(r.detail(tablestatus.MissingValues), "edition.a")
-	r.contains(r.detail(tablestatus.MissingRows), "renamed from edition.a")
-	r.contains(r.detail(tablestatus.MissingRows), "would share a topic")
-	r.exec("ALTER TABLE b_ MODIFY w text")
-	r.expect(r.drain(), "b_ r {id:1} null {id:1,w:2}")
+	r.start()
+	r.exec(plainTable, "DROP TABLE a", plainTable, "INSERT INTO a VALUES (2)")
+	r.expect(r.drain(), truncated, inserts(2)[0])
+	r.exec("CREATE TABLE b LIKE a", "INSERT INTO b VALUES (3)", "DROP TABLE a", "RENAME TABLE b TO a")
+	r.expect(r.drain(), "b c {id:3} null {id:3}", truncated, "a r {id:3} null {id:3}")
+}
+
+func testRetypedKey(r *rig) {
+	r.exec(plainTable, "INSERT INTO a VALUES (1)")
+	r.streaming()
+	r.exec("ALTER TABLE a MODIFY id bigint")
+	r.expect(r.drain())
+	r.exec("ALTER TABLE a MODIFY id char(3)")
+	r.expect(r.drain(), truncated, "a r {id:1} null {id:1}")
+	r.stop()
+	r.isCompacted = true
+	r.start()
+	r.exec("ALTER TABLE a MODIFY id int")
+	r.expectStop("its topic is compacted", "accept.loss=DB.a")
+	r.expect(r.drain(), "a r {id:1} null {id:1}")
+	r.exec("TRUNCATE a")
+	r.expect(r.drain())
+}
+
+func testMigrationsUnderDebeziumsName(r *rig) {
+	r.asDebezium()
+	r.exec(plainTable, "INSERT INTO a VALUES (1)")
+	r.streaming("include.schema.changes=false")
+	r.exec("ALTER TABLE a ADD currency char(3) NOT NULL DEFAULT 'EUR'")
+	r.expect(r.drain(), "a r {id:1} null {id:1,currency:EUR}")
+	r.exec("TRUNCATE a")
+	r.expect(r.drain(), truncated)
 }

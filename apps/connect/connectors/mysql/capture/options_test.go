@@ -10,10 +10,10 @@ import (
 func TestStatementsDoNotBypassMasks(t *testing.T) {
 	const mask = "column.mask.with.8.chars=shop.users.phone "
 	for settings, isRefused := range map[string]bool{
-		mask + "include.query=true include.query.with.masks=false": true,
-		mask + "include.query=true":                                false,
-		mask + "include.query.with.masks=false":                    false,
-		"include.query=true include.query.with.masks=false":        false,
+		mask + "include.query=true":                               true,
+		mask + "include.query=true include.query.with.masks=true": false,
+		mask:                 false,
+		"include.query=true": false,
 	} {
 		values := map[string]string{"database.hostname": "127.0.0.1", "database.user": "u", "topic.prefix": "shop"}
 		for setting := range strings.FieldsSeq(settings) {

@@ -119,7 +119,7 @@ func (s *snapshots) releaseLast(p *core.Progress) {
 func (s *snapshots) endTable(name schema.Name, err error) error {
 	n, q := &s.at.Snapshot, &s.at.Requests
 	switch {
-	case len(n.Tables) == 0 && isRequestFault(err):
+	case len(n.Tables) == 0 && q.Blocking[0].Signal != repairSignal && isRequestFault(err):
 		s.status.rejectSignal(q.Blocking[0].Signal, fmt.Sprintf("%s: %v", name, err))
 		s.closeView()
 	case mysql.IsDenied(err):
@@ -249,15 +249,24 @@ func (s *snapshots) reportSnapshot(name schema.Name, progress *core.Progress) {
 		text.Plural(left, "table"), text.Plural(progress.Rows, "row")))
 }
 
-// readAgain plans a snapshot of a table, unless one has yet to begin.
-func (s *snapshots) readAgain(name schema.Name) {
-	const signal = "altered table"
+// repairSignal is the ID of the requests that migrations cause. It is stored with them.
+const repairSignal = "altered table"
+
+// awaitsReading reports whether a snapshot of a whole table has yet to begin.
+func (s *snapshots) awaitsReading(name schema.Name) bool {
 	n, q := &s.at.Snapshot, &s.at.Requests
 	for i, unread := range s.unread() {
-		isWhole := i < len(n.Tables) || q.Blocking[i-len(n.Tables)].Signal == signal
+		isWhole := i < len(n.Tables) || q.Blocking[i-len(n.Tables)].Signal == repairSignal
 		if unread == name && isWhole && (i > 0 || n.ReadUpTo == nil) {
-			return
+			return true
 		}
 	}
-	q.Blocking = append(slices.Clip(q.Blocking), core.Request[schema.Name]{Signal: signal, Table: name})
+	return false
+}
+
+// readAgain plans a snapshot of a table, unless one has yet to begin.
+func (s *snapshots) readAgain(name schema.Name) {
+	if q := &s.at.Requests; !s.awaitsReading(name) {
+		q.Blocking = append(slices.Clip(q.Blocking), core.Request[schema.Name]{Signal: repairSignal, Table: name})
+	}
 }

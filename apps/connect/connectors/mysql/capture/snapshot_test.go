@@ -38,7 +38,9 @@ func TestSnapshotsTypesAndValidation(t *testing.T) {
 		"schemas":          testColumnSchemas,
 		"grants":           testValidationNamesGrants,
 		"server_variables": testValidationNamesVariables,
-		"cascades":         testCascadesAreLoggedOrReported,
+		"cascades":         testCascadesAreLoggedOrStop,
+		"masks":            testMasksCoverWhatTheyMatch,
+		"misfits":          testMisfitsStop,
 		"without_locks":    testSnapshotWithoutTableLocks,
 	}
 	const zone, ignored = "--default-time-zone=+05:30", "--binlog-ignore-db=unlogged"
@@ -254,7 +256,7 @@ func testSnapshotContinuesAfterEachKindOfKey(r *rig) {
 		r.exec("DROP TABLE IF EXISTS a", "CREATE TABLE a (id INT, n INT, k "+kind+", PRIMARY KEY (k, id))")
 		r.fill("a", 3000, ", id * 100, "+value)
 		clear(r.offsets)
-		r.start()
+		r.start("exact.value.headers=true")
 		r.pollIntoTable()
 		r.stop()
 		r.exec("UPDATE a SET n = n + 1 WHERE id % 37 = 0", "DELETE FROM a WHERE id % 97 = 0")
@@ -363,6 +365,9 @@ func testTableJoinsTheList(r *rig) {
 
 	r.asDebezium()
 	r.start("table.include.list=DB.a,joins.b,DB.c", "include.schema.changes=false")
+	r.expect(r.drain(), "c r {id:1} null {id:1}")
+	r.streaming("table.include.list=DB.a,joins.b")
+	r.start("table.include.list=DB.a,joins.b,DB.c", "snapshot.added.tables=false")
 	r.exec("INSERT c VALUES (2)", "INSERT joins.b VALUES (3, 4)")
 	r.expect(r.drain(), "c c {id:2} null {id:2}", "b c {id:3} null {id:3,n:4}")
 	r.contains(r.detail("changes without events"), "without a snapshot")

@@ -36,6 +36,9 @@ type source struct {
 	gtids binlog.GTIDs
 	// programs is nil until DML is logged as a statement, and again after DDL.
 	programs *schema.Programs
+	// cascades is nil until a write can have cascaded without events, and again after DDL that affects it.
+	cascades *cascades
+	topics   topicRows
 	// isScopeStored is set after the task's first batch.
 	isScopeStored bool
 	// flushed is the place of the last batch, at flushedAt.
@@ -68,7 +71,7 @@ func open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
 	flavor := cmp.Or(o.behavior.flavor, flavorName(db.Version.IsMariaDB))
 	s := &source{options: o, events: core.NewEvents(o.Options, flavor), feed: core.NewFeed(ctx), task: t, db: db,
 		mapped: map[uint64]*mappedTable{}, boundaries: o.NewBoundaries(),
-		transaction: transaction{rows: map[string]int64{}}}
+		topics: topicRows{empty: map[schema.Name]schema.Name{}}, transaction: transaction{rows: map[string]int64{}}}
 	s.status = &reporter{task: t, at: &s.at, found: core.Findings{}}
 	s.tables = &definitions{options: o, task: t, db: db, status: s.status, sourceSchema: sourceSchema(flavor)}
 	s.snapshots = &snapshots{options: o, task: t, db: db, events: s.events, at: &s.at, tables: s.tables,
@@ -141,7 +144,7 @@ func (s *source) offsets() []connect.Offset {
 	all := append(s.tables.history.Offsets(), s.tables.guards.offsets(s.options.Prefix)...)
 	if len(all) > 0 || !s.isScopeStored {
 		stored := scope{binlog.Place{File: s.at.File, Pos: s.at.Pos}, s.at.Server, s.options.lists(),
-			s.tables.hasStrictKeys}
+			s.tables.hasStrictKeys, s.topics.orphaned}
 		all = append(all, connect.Offset{Partition: s.options.scopePartition(), Position: toFields(stored)})
 		s.tables.reportTables()
 	}

@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"slices"
@@ -26,6 +27,9 @@ func (s *source) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.tables.hasStrictKeys = (stored == nil || known.HasStrictKeys) && !s.options.behavior.acceptsNullableKeys
+	if stored != nil && s.tracker == nil {
+		s.topics.orphaned = known.Orphaned
+	}
 	switch {
 	case stored == nil && s.options.hasMode("recovery", "schema_only_recovery"):
 		return connect.Invalid("snapshot.mode", "recovery needs an offset: choose initial or no_data")
@@ -39,9 +43,6 @@ func (s *source) start(ctx context.Context) (err error) {
 	}
 	if s.tracker != nil {
 		return s.reportFindings(ctx)
-	}
-	if stored != nil {
-		s.tables.keepSharedTopics(known)
 	}
 	if err := s.tables.checkTopics(); err != nil {
 		return err
@@ -139,7 +140,7 @@ func (s *source) resume(ctx context.Context, stored connect.Fields, known scope)
 	s.at.Requests.Inherit(stored, s.tables.signalTargets(), s.status.rejectSignal)
 	s.planAddedTables(known)
 	s.noteRemovedTables(known)
-	s.judgeAllowedColumns(known)
+	err = cmp.Or(err, s.judgeAllowedColumns(known))
 	if s.log.hasIgnoredGTIDs && !s.options.filtersRows {
 		s.status.note(tablestatus.MissingChanges, "all tables",
 			"only if the excluded transactions that a failover has ignored changed them")
@@ -219,6 +220,8 @@ func (s *source) bridgeGap(ctx context.Context, err error) error {
 	s.snapshots.closeView()
 	s.prepared = prepared{}
 	s.snapshots.window = window{}
+	s.cascades = nil
 	clear(s.mapped)
+	clear(s.topics.empty)
 	return s.startAnew(ctx)
 }

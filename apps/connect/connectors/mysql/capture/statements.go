@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/schema"
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
+	"github.com/troupe-broker/troupe/apps/connect/tables/tablestatus"
 )
 
 func (s *source) applyStatement(ctx context.Context, e *binlog.Event) error {
@@ -38,17 +39,17 @@ func (s *source) applyStatement(ctx context.Context, e *binlog.Event) error {
 	case statement.Kind == schema.KindTruncate && s.tracker != nil:
 		s.tracker.takeTruncate(statement)
 	case statement.Kind == schema.KindTruncate:
-		return s.applyTruncate(e, statement.Tables)
+		return s.applyTruncate(ctx, e, statement.Tables)
 	case s.tracker != nil:
 		s.tracker.takeDDL(s.followDDL(e, statement))
 	default:
 		s.programs = nil
-		return s.applyDDL(e, statement)
+		return s.applyDDL(ctx, e, statement)
 	}
 	return nil
 }
 
-func (s *source) applyTruncate(e *binlog.Event, names []schema.Name) error {
+func (s *source) applyTruncate(ctx context.Context, e *binlog.Event, names []schema.Name) error {
 	if len(names) == 0 {
 		return &undecodable{cause: errors.New("the table of a TRUNCATE cannot be read")}
 	}
@@ -58,9 +59,13 @@ func (s *source) applyTruncate(e *binlog.Event, names []schema.Name) error {
 	definition := cmp.Or(s.tables.history.Table(names[0]), &schema.Table{Name: names[0]})
 	s.snapshots.noteTableChange(definition.Name, definition.Name)
 	if s.options.Skips(cdc.Truncate) {
-		s.judge(definition, core.RowsRemoved.Because("truncated, which skipped.operations leaves out"))
+		s.status.note(tablestatus.MissingDeletes, definition.Name.String(), "truncated, which skipped.operations leaves out")
 		return nil
 	}
+	return s.addTruncate(ctx, e, definition)
+}
+
+func (s *source) addTruncate(ctx context.Context, e *binlog.Event, definition *schema.Table) error {
 	if definition.Unknown != "" {
 		definition = &schema.Table{Name: definition.Name}
 	}
@@ -68,8 +73,7 @@ func (s *source) applyTruncate(e *binlog.Event, names []schema.Name) error {
 	if err != nil {
 		return err
 	}
-	s.events.Add(t.Table, cdc.Truncate, nil, nil, s.newSource(s.sourceAt(e, t)))
-	return nil
+	return s.events.AddTruncate(ctx, s.task, t.Table, s.newSource(s.sourceAt(e, t)))
 }
 
 // followDDL brings the definitions past a statement.
@@ -99,44 +103,74 @@ func (s *source) followDDL(e *binlog.Event, statement *schema.Statement) *migrat
 	return m
 }
 
-func (s *source) applyDDL(e *binlog.Event, statement *schema.Statement) error {
+func (s *source) applyDDL(ctx context.Context, e *binlog.Event, statement *schema.Statement) error {
 	m, hasNewTopic := s.followDDL(e, statement), false
+	if s.cascades.areOutdatedBy(statement) {
+		s.cascades = nil
+	}
+	changes := s.topics.follow(m)
 	for _, name := range m.names {
 		old, t := m.earlier[name], s.tables.history.Table(name)
-		isCaptured := t != nil && s.tables.isCaptured(name)
-		if !isCaptured && !m.wasCaptured[name] {
+		hasNewTopic = hasNewTopic || (t != nil && !m.wasCaptured[name] && s.tables.isCaptured(name))
+		if changes[name] == nil {
 			continue
 		}
-		hasNewTopic = hasNewTopic || !m.wasCaptured[name]
 		if t == nil || (t.Unknown != "" && old != nil) { // the old definition has the key
 			t = old
 		}
-		s.judge(t, m.changesOf(name)...)
+		if err := s.migrate(ctx, e, t, changes[name]); err != nil {
+			return err
+		}
 		if statement.MovedRows != "" {
 			s.snapshots.noteTableChange(name, name)
 		}
 	}
-	s.noteCascades(statement)
 	if hasNewTopic {
 		return s.tables.checkTopics()
 	}
 	return nil
 }
 
-// judge reports a migration unless it is harmless, and plans the snapshot that repairs copies.
-func (s *source) judge(t *schema.Table, changes ...core.Change) {
-	v := s.options.Judge(core.Migration{Table: t.Name.String(), Changes: changes,
-		HasKey: len(t.Key) > 0 && len(s.tables.keyNames(t)) > 0})
+// migrate lets the copies of a table follow a statement, or fails.
+func (s *source) migrate(ctx context.Context, e *binlog.Event, t *schema.Table, changes []core.Change) (err error) {
+	m := s.migrationOf(t, changes...)
+	if m.NeedsTopic() {
+		m.IsCompacted, err = s.task.IsCompacted(ctx, s.options.TopicName(s.options.Prefix, t.Name.Database, t.Name.Table))
+		if err != nil {
+			return err
+		}
+	}
+	v := s.options.Judge(m)
+	if v.Truncates {
+		err = s.addTruncate(ctx, e, t)
+	}
+	return cmp.Or(err, s.obey(t.Name, v))
+}
+
+// migrationOf counts a table that awaits its snapshot as one with a key: it gets no second reading.
+func (s *source) migrationOf(t *schema.Table, changes ...core.Change) core.Migration {
+	hasKey := len(t.Key) > 0 && len(s.tables.keyNames(t)) > 0
+	return core.Migration{Table: t.Name.String(), Changes: changes, HasKey: hasKey || s.snapshots.awaitsReading(t.Name)}
+}
+
+// obey reports a verdict, and plans the snapshot that repairs copies.
+func (s *source) obey(name schema.Name, v core.Verdict) error {
 	for _, n := range v.Notes {
 		s.status.addNote(n)
 	}
 	if v.ReadsAgain {
-		s.snapshots.readAgain(t.Name)
+		s.snapshots.readAgain(name)
 	}
+	return v.Stop
+}
+
+// judge is [source.migrate] for changes that remove no rows.
+func (s *source) judge(t *schema.Table, changes ...core.Change) error {
+	return s.obey(t.Name, s.options.Judge(s.migrationOf(t, changes...)))
 }
 
 // judgeAllowedColumns handles the columns that earlier lists have left out.
-func (s *source) judgeAllowedColumns(earlier scope) {
+func (s *source) judgeAllowedColumns(earlier scope) error {
 	lists := earlier.filter("column")
 	for _, t := range s.tables.capturedTables() {
 		var changes []core.Change
@@ -145,6 +179,12 @@ func (s *source) judgeAllowedColumns(earlier scope) {
 				changes = append(changes, core.ColumnAllowed.OfColumn(c.Name))
 			}
 		}
-		s.judge(t, changes...)
+		if changes == nil {
+			continue
+		}
+		if err := s.judge(t, changes...); err != nil {
+			return err
+		}
 	}
+	return nil
 }

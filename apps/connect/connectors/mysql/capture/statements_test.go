@@ -24,7 +24,7 @@ func testColumnsOfTheirTime(r *rig) {
 	// A table from another database gets the catalog's definition, unless that is of a later time.
 	r.server.CreateDatabase(r.T, "elsewhere").Run(plainTable)
 	r.exec("CREATE TABLE a LIKE elsewhere.a", "INSERT INTO a VALUES (1)")
-	r.expect(r.drain(), inserts(1)...)
+	r.expect(r.drain(), truncated, inserts(1)[0])
 	r.stop()
 	r.exec("CREATE TABLE c LIKE elsewhere.a", "INSERT INTO c VALUES (1)", "ALTER TABLE c RENAME COLUMN id TO other")
 	r.start()
@@ -61,7 +61,7 @@ func testOnlineSchemaChange(r *rig) {
 
 func testAddedDefaults(r *rig) {
 	r.exec(plainTable, "INSERT INTO a VALUES (1)")
-	r.streaming()
+	r.streaming("snapshot.added.defaults=false")
 	r.exec("ALTER TABLE a ADD x int DEFAULT 5")
 	r.expect(r.drain())
 	r.contains(r.detail("changes without events"), "x was added with a default")

@@ -127,6 +127,7 @@ func testCrashesWithinTransactions(r *rig) {
 		r.setCompression(isCompressed)
 		for _, length := range []int{1, 1800} {
 			r.exec("DROP TABLE IF EXISTS a", "CREATE TABLE a (id int PRIMARY KEY, v text)")
+			r.drain()
 			r.fill("a", rows, fmt.Sprintf(", REPEAT('x', %d)", length))
 			for range 2 {
 				r.pollRecords()

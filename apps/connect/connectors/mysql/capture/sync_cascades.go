@@ -4,49 +4,13 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/binlog"
 	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/schema"
-	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 )
 
-// Before MySQL 9.6, and in MariaDB, the binlog lacks the rows that a foreign key changes. So does
-// the binlog of a later replica of such a server. So each table stores the writes that can cascade
-// into it, and such a write ends its generation unless its event shows that cascades are logged.
-
-// readCauses returns the writes that cascade into a table, by the catalog. On a server that logs
-// its own cascades, a parent may be unreadable. The result is then a zero write, which stands for
-// all.
-func (c *checker) readCauses(ctx context.Context, dialect *schema.Server, name schema.Name, logsCascades bool,
-) (causes []schema.Write, err error) {
-	into := map[schema.Name][]schema.Cascade{}
-	for i := -1; i < len(causes); i++ {
-		effect := schema.Write{Table: name}
-		if i >= 0 {
-			effect = causes[i]
-		}
-		if _, isRead := into[effect.Table]; !isRead {
-			into[effect.Table], err = dialect.ReadCascades(schema.On(ctx, c.db), effect.Table)
-			if logsCascades && err != nil && !isMissing(err) && !c.db.IsClosed() {
-				return []schema.Write{{}}, nil
-			}
-			if err != nil && !isMissing(err) && !c.needs(err, "SELECT", quoteTable(effect.Table)) {
-				return nil, err
-			}
-			if effect.Table.Database != name.Database && !logsCascades {
-				c.checkLogged(ctx, effect.Table.Database)
-			}
-		}
-		for _, cascade := range into[effect.Table] {
-			leadsHere := i < 0 || strings.EqualFold(cascade.Effect.Column, effect.Column)
-			if leadsHere && !slices.Contains(causes, cascade.Cause) {
-				causes = append(causes, cascade.Cause)
-			}
-		}
-	}
-	return causes, nil
-}
+// A synced table stores the writes that can cascade into it. Such a write ends its generation,
+// unless its event shows that cascades are logged.
 
 // withParents returns a table and those that cascade into it.
 func withParents(name schema.Name, causes []schema.Write) []schema.Name {
@@ -55,11 +19,6 @@ func withParents(name schema.Name, causes []schema.Write) []schema.Name {
 		names = append(names, cause.Table)
 	}
 	return names
-}
-
-// foldedName ignores case, as some servers do. On the others it can only cause a needless reading.
-func foldedName(n schema.Name) schema.Name {
-	return schema.Name{Database: strings.ToLower(n.Database), Table: strings.ToLower(n.Table)}
 }
 
 // childrenOf returns the tables into which a parent cascades. For the zero name it returns the
@@ -94,24 +53,12 @@ func (y *tracker) followCascades(m *mappedTable, e *binlog.Event, kind binlog.Ki
 	parent := foldedName(m.name)
 	for _, t := range y.childrenOf(parent) {
 		if slices.ContainsFunc(t.facts.Causes, func(cause schema.Write) bool {
-			return foldedName(cause.Table) == parent && y.mayWrite(m, e, kind, cause.Column)
+			return foldedName(cause.Table) == parent &&
+				m.mayWrite(y.tables.dialect, y.tables.history.Table(m.name), e, kind, cause.Column)
 		}) {
 			y.missChange(t, "a foreign key may have cascaded from "+m.name.String())
 		}
 	}
-}
-
-// mayWrite reports whether an event may be the [schema.Write] with a column.
-func (y *tracker) mayWrite(m *mappedTable, e *binlog.Event, kind binlog.Kind, column string) bool {
-	if kind == binlog.Delete || column == "" {
-		return kind == binlog.Delete && column == ""
-	}
-	if y.matchLayout(m) != nil || m.definition.Position(column) < 0 {
-		return true
-	}
-	at, differs := m.definition.Position(column), false
-	err := m.visitRows(e, kind, func(before, after []core.Cell) { differs = differs || before[at] != after[at] })
-	return differs || err != nil
 }
 
 // doubtCauses marks the tables to whose causes DDL may add, by a foreign key or by a new name.

@@ -87,7 +87,7 @@ func (c *checker) checkSynced(ctx context.Context, tables *definitions) error {
 	if refusals := joinMessages(c.errs[first:]); refusals != "" { // a setting shows one error
 		c.errs = append(c.errs[:first], connect.Invalid("table.include.list", "%s", refusals))
 	}
-	return tables.findSharedTopic(scope{})
+	return tables.checkTopics()
 }
 
 func (c *checker) checkShape(ctx context.Context, definition *schema.Table) error {

@@ -23,12 +23,8 @@ func TestSyncCascadesOnAReplica(t *testing.T) {
 	replica.streaming("snapshot.mode=no_data")
 	replica.exec("DELETE FROM p WHERE id = 1")
 	replica.drain()
-	if detail := replica.detail(cascadesDetail); detail != "" {
-		t.Errorf("after a cascade that is logged, the status has %q", detail)
-	}
 	replicate("DELETE FROM p WHERE id = 2")
-	replica.drain()
-	replica.contains(replica.detail(cascadesDetail), "shop.c")
+	replica.contains(replica.failure(), "shop.c: a foreign key cascades")
 	replica.stop()
 	clear(replica.offsets)
 

@@ -28,7 +28,7 @@ func (y *tracker) admitRows(m *mappedTable, e *binlog.Event, kind binlog.Kind) (
 		y.missChange(t, "it has no key, and a row was updated or deleted")
 		return false, nil
 	}
-	err := y.matchLayout(m)
+	err := m.matchLayout(y.tables.dialect, y.tables.history.Table(m.name))
 	if err == nil && m.table == nil {
 		m.table, err = y.tables.newTable(withCatalogTypes(m.definition), m.logged)
 	}
@@ -41,20 +41,19 @@ func (y *tracker) admitRows(m *mappedTable, e *binlog.Event, kind binlog.Kind) (
 	return true, nil
 }
 
-// matchLayout gives a mapped table its layout, if its rows have the definition in the history.
-func (y *tracker) matchLayout(m *mappedTable) (err error) {
+// matchLayout gives a mapped table its layout, if its rows have a definition, which can be nil.
+func (m *mappedTable) matchLayout(dialect *schema.Server, known *schema.Table) (err error) {
 	if m.definition != nil {
 		return nil
 	}
-	m.logged, err = m.event.TableMap(y.tables.dialect.IsMariaDB)
+	m.logged, err = m.event.TableMap(dialect.IsMariaDB)
 	if err == nil {
 		m.layout, err = binlog.NewLayout(m.logged)
 	}
 	if err != nil {
 		return err
 	}
-	known := y.tables.history.Table(m.name)
-	matched, err := y.tables.dialect.Match(known, m.logged)
+	matched, err := dialect.Match(known, m.logged)
 	if err != nil {
 		return err
 	}

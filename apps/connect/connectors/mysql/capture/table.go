@@ -39,8 +39,7 @@ func (s *definitions) newTable(definition *schema.Table, logged *replication.Tab
 		described.Partition = new(int32) // events without a key keep their order only in one partition
 	}
 	if !slices.Equal(s.withKey(definition).Key, definition.IdentifyingKey()) && s.options.CustomKey(described) == nil {
-		described.Findings = append(described.Findings,
-			core.Finding{Detail: core.KeyNotUnique, Subject: described.String() + " (its key can be NULL)"})
+		described.HasNullableKey = true
 	}
 	s.status.found.Report(s.task, described)
 	name := definition.Name
@@ -92,10 +91,11 @@ func (o *options) describeTable(definition *schema.Table, logged *replication.Ta
 	t.Source = source
 	for i, c := range t.Columns {
 		names := namesOf(definition, &definition.Columns[i])
-		if c.Codec.IsOmitted || !allowsColumn(o.Columns, names) {
+		if !c.Codec.IsOmitted && allowsColumn(o.Columns, names) {
+			t.Fields = append(t.Fields, i)
+		} else if !slices.Contains(t.Key, i) {
 			continue
 		}
-		t.Fields = append(t.Fields, i)
 		if err := o.ApplyMask(t, i, names); err != nil {
 			return nil, err
 		}

@@ -1,33 +1,65 @@
 package capture
 
 import (
-	"github.com/troupe-broker/troupe/apps/connect/tables/tablestatus"
+	"slices"
+
+	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/schema"
+	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 )
 
 // checkTopics fails if two captured tables map to one topic.
 func (s *definitions) checkTopics() error {
-	err := s.findSharedTopic(scope{})
-	if err != nil && (s.sharesTopics || s.options.Text("topic.collisions") == "warn") {
-		s.status.noteOnce(tablestatus.MissingRows, "copies by key", err.Error())
-		return nil
-	}
-	return err
-}
-
-// keepSharedTopics lets a connector continue whose tables shared a topic under Debezium or an
-// earlier release. Its consumers may separate them by source.table.
-func (s *definitions) keepSharedTopics(earlier scope) {
-	s.sharesTopics = s.findSharedTopic(earlier) != nil
-}
-
-// findSharedTopic checks the captured tables that the lists of a scope allow.
-func (s *definitions) findSharedTopic(within scope) error {
-	databases, tables := within.filter("database"), within.filter("table")
 	var names [][2]string
 	for _, t := range s.history.Tables() {
-		if s.isCaptured(t.Name) && databases.Allows(t.Name.Database) && tables.Allows(t.Name.String()) {
+		if s.isCaptured(t.Name) {
 			names = append(names, [2]string{t.Name.Database, t.Name.Table})
 		}
 	}
 	return s.options.CheckTopicNames(names)
+}
+
+// topicRows knows whether the topic of a name has rows, where its table does not show that.
+type topicRows struct {
+	// empty has the tables that the task has seen created, until their first rows, by [foldedName].
+	empty map[schema.Name]schema.Name
+	// orphaned is [scope.Orphaned].
+	orphaned []string
+}
+
+// follow returns what a statement means for the copies of each name, and moves past it.
+func (r *topicRows) follow(m *migration) map[schema.Name][]core.Change {
+	const orphanedMax = 2000
+	all, wasEmpty := map[schema.Name][]core.Change{}, map[schema.Name]bool{}
+	for _, name := range m.names {
+		wasEmpty[name] = r.empty[foldedName(name)] == name
+		delete(r.empty, foldedName(name))
+	}
+	for _, name := range m.names {
+		exists := m.tables.history.Table(name) != nil && m.tables.isCaptured(name)
+		if !exists && !m.wasCaptured[name] {
+			continue
+		}
+		origin, orphan := m.origins[name], slices.Index(r.orphaned, name.String())
+		isNew := origin == schema.Name{}
+		hadRows := (m.wasCaptured[name] && !wasEmpty[name]) || orphan >= 0
+		hasRows := exists && ((!isNew && !wasEmpty[origin]) || slices.Contains(m.statement.Filled, name))
+		if exists && !hasRows {
+			r.empty[foldedName(name)] = name
+		}
+		if hadRows || hasRows {
+			all[name] = m.changesOf(name)
+		}
+		switch {
+		case !exists && hadRows && orphan < 0:
+			r.orphaned = append(r.orphaned[max(len(r.orphaned)+1-orphanedMax, 0):], name.String())
+		case exists && orphan >= 0:
+			kind := core.TableEmptied
+			if hasRows {
+				kind = core.RowsRemoved
+			}
+			all[name] = append(all[name], kind.Because("another table has taken its name"))
+			r.orphaned = slices.Delete(r.orphaned, orphan, orphan+1)
+		}
+	}
+	return all
 }

@@ -121,6 +121,7 @@ func columnOf(record connect.Record, i int) connect.Data {
 
 // testSnapshotAndStreamAgree is about peerdb#3183 and materialize#36649.
 func testSnapshotAndStreamAgree(r *rig) {
+	r.settings = append(r.settings, "exact.value.headers=false", "bigint.unsigned.handling.mode=long")
 	if r.server.IsMariaDB {
 		r.expectValues(commonValues + mariaDBValues)
 		r.exec("SET GLOBAL mysql56_temporal_format = OFF")
@@ -135,7 +136,8 @@ func testSnapshotAndStreamAgree(r *rig) {
 }
 
 func testValueModes(r *rig) {
-	record := r.expectValues("BIGINT UNSIGNED | 18446744073709551615\nDATE | 0", "exact.value.headers=true")
+	record := r.expectValues("BIGINT UNSIGNED | 18446744073709551615\nDATE | 0", "exact.value.headers=true",
+		"bigint.unsigned.handling.mode=long")
 	r.contains(fmt.Sprintf("%s", record.Headers), "18446744073709551615")
 	r.contains(fmt.Sprintf("%s", record.Headers), "0000-00-00")
 	r.expectValues(`BIGINT UNSIGNED | 9223372036854775808 | [0 128 0 0 0 0 0 0 0]
@@ -150,6 +152,30 @@ DATETIME(3) | '2024-02-29 01:02:03.5' | 2024-02-29T01:02:03.5Z`, "bigint.unsigne
 		"enable.time.adjuster=true")
 	r.expectValues("DECIMAL(5,2) | 1.25 | 1.25\nTIME(6) | '00:00:01.5' | 1500\nTIME | '-01:00:00' | <nil>",
 		"decimal.handling.mode=double", "time.precision.mode=connect")
+}
+
+// testMisfitsStop declares its columns in the stream, where BOOLEAN and REAL get Debezium's types.
+func testMisfitsStop(r *rig) {
+	r.asDebezium()
+	r.streaming("include.schema.changes=false")
+	r.exec("SET sql_mode = ''", "CREATE TABLE a (c0 DATE, c1 REAL, c2 BIGINT UNSIGNED, c3 BOOLEAN)",
+		"INSERT a VALUES ('0001-01-01', 0.1, 7, 1)")
+	r.expect(r.drain(), "a c null null {c0:-719162,c1:0.1,c2:7,c3:true}")
+	for i, c := range [][3]string{
+		{"DATE NOT NULL", "0", "a zero or invalid date would become a real date"},
+		{"DATETIME", "'2020-00-01'", "a zero or invalid date would become null"},
+		{"BIGINT UNSIGNED", "18446744073709551615", "a BIGINT UNSIGNED from 2^63 on"},
+		{"BOOLEAN", "2", "a BOOLEAN other than 0 and 1"},
+		{"REAL", "0.123456789012", "a REAL would lose digits"},
+		{"CHAR(1) CHARSET cp932 PRIMARY KEY", "0x879a", "a key does not convert back"},
+	} {
+		name := fmt.Sprint("t", i)
+		r.exec("CREATE TABLE "+name+" (v "+c[0]+")", "INSERT "+name+" VALUES ("+c[1]+")")
+		r.expectStop(name+".v: "+c[2], "accept.loss=DB."+name+".v")
+		if records := r.drain(); len(records) != 1 {
+			r.Errorf("%s: %d records after the consent", c[0], len(records))
+		}
+	}
 }
 
 func testColumnSchemas(r *rig) {

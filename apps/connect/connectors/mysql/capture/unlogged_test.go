@@ -69,15 +69,16 @@ func testMovedRows(r *rig) {
 		"CREATE TABLE b (id int PRIMARY KEY)", "INSERT INTO a VALUES (1), (6)", "INSERT INTO b VALUES (2)")
 	r.streaming("table.include.list=DB.a")
 	r.exec("ALTER TABLE a DROP PARTITION q")
-	r.expect(r.drain())
+	r.expect(r.drain(), truncated, "a r {id:1} null {id:1}")
 	r.contains(r.detail("changes without events"), "a partition")
 	r.exec("ALTER TABLE a EXCHANGE PARTITION p WITH TABLE b")
-	r.expect(r.drain(), "a r {id:2} null {id:2}")
+	r.expect(r.drain(), truncated, "a r {id:2} null {id:2}")
 	r.exec("RENAME TABLE a TO c, b TO a")
-	r.expect(r.drain(), "a r {id:1} null {id:1}")
+	r.expect(r.drain(), truncated, "a r {id:1} null {id:1}")
 	if r.server.IsMariaDB {
-		r.exec("ALTER IGNORE TABLE a ADD UNIQUE (id)", "CREATE OR REPLACE TABLE a (id int PRIMARY KEY)")
-		r.expect(r.drain())
-		r.contains(r.detail("changes without events"), "CREATE OR REPLACE), exchanged.a (ALTER IGNORE")
+		r.exec("ALTER IGNORE TABLE a ADD UNIQUE (id)")
+		r.expect(r.drain(), truncated, "a r {id:1} null {id:1}")
+		r.exec("CREATE OR REPLACE TABLE a (id int PRIMARY KEY)")
+		r.expect(r.drain(), truncated)
 	}
 }

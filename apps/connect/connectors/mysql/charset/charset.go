@@ -66,12 +66,16 @@ func differences(name string) (web, server string) {
 	return "", ""
 }
 
-// hasVendorCodes reports whether a text in Big5 uses the range that each vendor fills differently.
-func hasVendorCodes(raw string) bool {
-	for i := 0; i+1 < len(raw); i++ {
-		if code := raw[i : i+2]; code >= "\xc6\xa1" && code < "\xc9" {
+// hasVendorCodes reports whether a text uses a range that the servers and the web fill differently.
+func hasVendorCodes(name, raw string) bool {
+	isEUC := name == "ujis" || name == "eucjpms"
+	for i := 0; (isEUC || name == "big5") && i+1 < len(raw); i++ {
+		switch code := raw[i : i+2]; {
+		case isEUC && code >= "\xf5", !isEUC && code >= "\xc6\xa1" && code < "\xc9":
 			return true
-		} else if code[0] >= utf8.RuneSelf {
+		case isEUC && code[0] == 0x8f:
+			i += 2
+		case code[0] >= utf8.RuneSelf:
 			i++
 		}
 	}
@@ -133,7 +137,7 @@ func fromMultibyte(name string, e encoding.Encoding) func(string) (string, error
 			return raw, nil
 		}
 		text, err := e.NewDecoder().String(raw)
-		isUnknown := err != nil || (name == "big5" && hasVendorCodes(raw))
+		isUnknown := err != nil || hasVendorCodes(name, raw)
 		if strings.Contains(text, replacement) { // GB 18030 has a code for this character itself
 			back, _ := e.NewEncoder().String(text)
 			isUnknown = back != raw

@@ -94,11 +94,22 @@ func (c *catalog) readNames() error {
 
 func (c *catalog) readColumns() error {
 	return c.scan(`COLUMN_DEFAULT, COLUMN_NAME, DATA_TYPE, COLUMN_TYPE, IS_NULLABLE, CHARACTER_SET_NAME, EXTRA,
-		COLUMN_COMMENT FROM information_schema.COLUMNS`, "ORDER BY ORDINAL_POSITION", func(name Name, row mysql.Row) {
-		if t := c.tables[name]; t != nil && !t.IsSequence {
-			t.Columns = append(t.Columns, c.column(row))
-		}
-	})
+		COLUMN_COMMENT, GENERATION_EXPRESSION FROM information_schema.COLUMNS`, "ORDER BY ORDINAL_POSITION",
+		func(name Name, row mysql.Row) {
+			if t := c.tables[name]; t != nil && !t.IsSequence {
+				t.Columns = append(t.Columns, c.column(row))
+			}
+		})
+}
+
+// inputsOf returns the names in a GENERATION_EXPRESSION, in which MySQL escapes the quotes of strings.
+func (c *catalog) inputsOf(expression string) []string {
+	if !c.session.IsMariaDB {
+		expression = strings.NewReplacer(`\\`, `\`, `\'`, `'`).Replace(expression)
+	}
+	session := *c.session
+	session.mode = modeANSIQuotes // the server puts strings in single quotes
+	return newParser(&session, "("+expression+")").expressionNames()
 }
 
 func (c *catalog) column(row mysql.Row) Column {
@@ -110,6 +121,9 @@ func (c *catalog) column(row mysql.Row) Column {
 	column.Type, _ = canonicalType(row.Text(2))
 	if column.isText() {
 		column.Charset = c.session.charsetName(cmp.Or(row.Text(5), "binary"))
+	}
+	if column.IsGenerated {
+		column.Inputs = c.inputsOf(row.Text(8))
 	}
 	text := row.Text(0)
 	value := textLiteral(text)

@@ -63,7 +63,7 @@ func (p *parser) attribute(c *columnEdit) {
 		c.Charset = "binary"
 	case p.sees("AS ("):
 		p.next()
-		p.skip()
+		c.Inputs = p.expressionNames()
 		c.IsGenerated = true
 		c.IsNullable = true
 	case p.is("INVISIBLE", "VISIBLE"):
@@ -82,6 +82,18 @@ func (p *parser) attribute(c *columnEdit) {
 	default:
 		p.skipAssignment()
 	}
+}
+
+// expressionNames passes an expression in parentheses, and returns its names other than functions.
+func (p *parser) expressionNames() (names []string) {
+	inside := *p
+	for p.skip(); inside.kind != tokenEnd && inside.start < p.start; {
+		isName := inside.isName()
+		if word := inside.next(); isName && !inside.is("(") && len(names) < itemsMax {
+			names = append(names, strings.Clone(word.text))
+		}
+	}
+	return names
 }
 
 func (p *parser) skipReference() {

@@ -112,6 +112,7 @@ func outline(t *Table) []string {
 	var columns, indexes []string
 	for i, c := range t.Columns {
 		c.Declared = Declared{}
+		c.Inputs = t.InputsOf(&c)
 		c.FormerNames = nil
 		if c.Default != nil {
 			c.Default = &Default{Kind: c.Default.Kind, Text: c.Default.Text}

@@ -77,6 +77,9 @@ type Column struct {
 	IsSetOnUpdate bool `json:"onUpdate,omitempty"`
 	// IsGenerated marks a virtual or stored column that an expression computes.
 	IsGenerated bool `json:"generated,omitempty"`
+	// Inputs has the names in that expression as they were then: see [Table.InputsOf]. Release 0.7.0
+	// has stored none.
+	Inputs []string `json:"inputs,omitempty"`
 	// IsInvisible marks a column that SELECT * leaves out.
 	IsInvisible bool   `json:"invisible,omitempty"`
 	Comment     string `json:"comment,omitempty"`
@@ -124,6 +127,23 @@ func (c *Column) IsBoolean() bool { return c.Declared.Name == "BOOLEAN" || c.Dec
 // Position returns the position of a column, or -1. Like the server, it ignores case.
 func (t *Table) Position(column string) int {
 	return slices.IndexFunc(t.Columns, func(c Column) bool { return strings.EqualFold(c.Name, column) })
+}
+
+// InputsOf returns the columns from which a generated column is computed, by their present names.
+func (t *Table) InputsOf(generated *Column) (names []string) {
+	if generated.Inputs == nil {
+		return nil
+	}
+	for _, c := range t.Columns {
+		isNamed := func(input string) bool {
+			isInput := func(name string) bool { return strings.EqualFold(name, input) }
+			return isInput(c.Name) || (t.Position(input) < 0 && slices.ContainsFunc(c.FormerNames, isInput))
+		}
+		if c.Name != generated.Name && slices.ContainsFunc(generated.Inputs, isNamed) {
+			names = append(names, c.Name)
+		}
+	}
+	return names
 }
 
 // PrimaryKey returns the columns of the primary key, or nil.

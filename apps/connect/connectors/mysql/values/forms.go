@@ -103,7 +103,7 @@ func (o *Options) integerForm(c *schema.Column) *form {
 		return wholeForm[int32](connect.TypeInt32, "")
 	case size <= 64:
 		return wholeForm[int64](connect.TypeInt64, "")
-	case o.Text("bigint.unsigned.handling.mode") == "precise":
+	case o.Text(UnsignedSetting) == "precise":
 		return newForm(connect.TypeBytes, connect.DecimalName, func(d datum) (any, bool) {
 			if d.number < 0 {
 				return binary.BigEndian.AppendUint64([]byte{0}, uint64(d.number)), true
@@ -111,18 +111,39 @@ func (o *Options) integerForm(c *schema.Column) *form {
 			return core.Unscaled(d.number), true
 		}).with("scale", "0").with("connect.decimal.precision", "20")
 	}
+	return o.unsignedLongForm()
+}
+
+// unsignedLongForm always sends the header of a large number, from which our sinks restore it.
+func (o *Options) unsignedLongForm() *form {
+	cause := "a BIGINT UNSIGNED from 2^63 on would become negative"
+	if o.Has(UnsignedSetting) {
+		cause = ""
+	}
 	return newForm(connect.TypeInt64, "", func(d datum) (any, bool) {
 		if d.number < 0 {
-			return core.Inexact{Value: d.number, Text: strconv.FormatUint(uint64(d.number), 10)}, false
+			return core.Inexact{Value: d.number, Text: strconv.FormatUint(uint64(d.number), 10), Cause: cause}, false
 		}
 		return d.number, true
 	})
 }
 
+// narrowed returns the result for a field that has lost a part of its value. The user has asked for
+// that with a converter, or else it needs consent.
+func (o *Options) narrowed(field any, exact, cause string) (value any, isExact bool) {
+	switch {
+	case !o.isAsked:
+		return o.Misfit(field, exact, cause)
+	case o.HasExactHeaders:
+		return core.Inexact{Value: field, Text: exact}, false
+	}
+	return field, true
+}
+
 func (o *Options) booleanForm() *form {
 	return newForm(connect.TypeBoolean, "", func(d datum) (any, bool) {
-		if o.HasExactHeaders && uint64(d.number) > 1 {
-			return core.Inexact{Value: true, Text: strconv.FormatInt(d.number, 10)}, false
+		if uint64(d.number) > 1 {
+			return o.narrowed(true, strconv.FormatInt(d.number, 10), "a BOOLEAN other than 0 and 1 would become true")
 		}
 		return d.number != 0, true
 	})
@@ -145,8 +166,15 @@ func (o *Options) floatForm(isSingle bool) *form {
 	}
 	return newForm(connect.TypeFloat32, "", func(d datum) (any, bool) {
 		single := float32(d.float())
-		if o.HasExactHeaders && float64(single) != d.float() {
-			return core.Inexact{Value: single, Text: strconv.FormatFloat(d.float(), 'g', -1, 64)}, false
+		if float64(single) == d.float() {
+			return single, true
+		}
+		exact := strconv.FormatFloat(d.float(), 'g', -1, 64)
+		switch {
+		case exact != strconv.FormatFloat(float64(single), 'g', -1, 32):
+			return o.narrowed(single, exact, "a REAL would lose digits as a float32")
+		case o.HasExactHeaders: // it has the same digits, such as 0.1
+			return core.Inexact{Value: single, Text: exact}, false
 		}
 		return single, true
 	})

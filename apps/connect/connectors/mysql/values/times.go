@@ -1,6 +1,7 @@
 package values
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -47,32 +48,34 @@ func zonedOutput(layout string) core.Form[time.Time] {
 		Convert: func(t time.Time) (any, bool) { return t.Format(layout), true }}
 }
 
-// calendarForm writes a date that no calendar has as null. In a column that is NOT NULL, it writes
-// the default or else 1970-01-01.
+// calendarForm has no field for a date that no calendar has. If the user accepts that, it writes
+// null, or in a column that is NOT NULL the default or else 1970-01-01.
 func (o *Options) calendarForm(c *schema.Column) *form {
 	out, adjustsYears := calendarOutput(o.Options, c), o.Bool("enable.time.adjuster")
 	epoch, _ := calendarOutput(o.Options, &schema.Column{Type: c.Type}).Convert(time.Unix(0, 0).UTC())
+	textOf := func(d datum) string {
+		if c.Type == "date" {
+			return d.dateText()
+		}
+		return d.dateText() + " " + shortClock(d)
+	}
 	f := newForm(out.Type, out.Name, nil)
 	f.convert = func(d datum) (value any, isExact bool) {
-		isExact = !o.HasExactHeaders
 		switch t, isValid := d.time(); {
-		case isValid && adjustsYears && d.date.year < 100:
+		case !isValid && c.IsNullable:
+			return o.Misfit(nil, textOf(d), "a zero or invalid date would become null")
+		case !isValid:
+			return o.Misfit(cmp.Or(f.Default, epoch), textOf(d), "a zero or invalid date would become a real date")
+		case adjustsYears && d.date.year < 100:
 			value, _ = out.Convert(t.AddDate(1970+(t.Year()+30)%100-t.Year(), 0, 0))
-		case isValid:
-			value, isExact = out.Convert(t)
-		case c.IsNullable:
-		case f.Default != nil:
-			value = f.Default
+			isExact = !o.HasExactHeaders
 		default:
-			value = epoch
+			value, isExact = out.Convert(t)
 		}
-		switch {
-		case isExact:
-			return value, true
-		case c.Type == "date":
-			return core.Inexact{Value: value, Text: d.dateText()}, false
+		if !isExact {
+			return core.Inexact{Value: value, Text: textOf(d)}, false
 		}
-		return core.Inexact{Value: value, Text: d.dateText() + " " + shortClock(d)}, false
+		return value, true
 	}
 	return f
 }

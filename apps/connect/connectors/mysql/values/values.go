@@ -10,18 +10,22 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/charset"
 	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/schema"
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
+// UnsignedSetting chooses the form of a BIGINT UNSIGNED.
+const UnsignedSetting = "bigint.unsigned.handling.mode"
+
 // Settings returns those that [Options] reads besides the common ones of capture.
 func Settings() []connect.Setting {
 	return []connect.Setting{
 		{Name: cdc.TimeMode, Default: "adaptive_time_microseconds", Doc: "The form of dates and times.",
 			Choices: []string{"adaptive_time_microseconds", "connect", "isostring", "microseconds", "nanoseconds"}},
-		{Name: "bigint.unsigned.handling.mode", Default: "long", Choices: []string{"long", "precise"},
+		{Name: UnsignedSetting, Default: "precise", Choices: []string{"long", "precise"},
 			Doc: "Whether a BIGINT UNSIGNED is an int64 or a decimal."},
 		{Name: "enable.time.adjuster", Kind: connect.Boolean, Default: "false",
 			Doc: "Moves dates in the years 0 to 99 to 1970 to 2069."},
@@ -36,12 +40,14 @@ func Settings() []connect.Setting {
 type Options struct {
 	*core.Options
 	converters []converter
+	// isAsked is set in the options with which a converter makes a form.
+	isAsked bool
 }
 
 // NewOptions parses the [Settings]. It returns options with an error too.
 func NewOptions(common *core.Options) (*Options, error) {
 	converters, err := parseConverters(common.Config)
-	return &Options{common, converters}, err
+	return &Options{Options: common, converters: converters}, err
 }
 
 // Describe returns a table with its columns and key, for [core.Options.Prepare]. It decodes the
@@ -49,7 +55,7 @@ func NewOptions(common *core.Options) (*Options, error) {
 func (o *Options) Describe(definition *schema.Table, logged *replication.TableMapEvent) (*core.Table, error) {
 	t := &core.Table{Schema: definition.Name.Database, Name: definition.Name.Table}
 	for _, c := range definition.Columns {
-		t.Columns = append(t.Columns, &core.Column{Name: c.Name})
+		t.Columns = append(t.Columns, &core.Column{Name: c.Name, Inputs: definition.InputsOf(&c)})
 	}
 	t.Key = o.CustomKey(t)
 	if t.Key == nil {
@@ -66,6 +72,9 @@ func (o *Options) Describe(definition *schema.Table, logged *replication.TableMa
 		if err == nil {
 			err = own.describeColumn(column, t.String(), c, read)
 		}
+		if err == nil && slices.Contains(t.Key, i) && kindOf(c) == kindText {
+			o.guardTextKey(column, t.String(), c.Charset, read)
+		}
 		if err != nil && !slices.Contains(t.Key, i) && !o.AllowsColumn([]string{t.String()}, c.Name) {
 			column.Codec = core.TextCodec("")
 		} else if err != nil {
@@ -74,6 +83,26 @@ func (o *Options) Describe(definition *schema.Table, logged *replication.TableMa
 		}
 	}
 	return t, nil
+}
+
+// guardTextKey makes a key's decoder fail at a text that another key could equal in Unicode.
+func (o *Options) guardTextKey(column *core.Column, table, charsetName string, read reader) {
+	decode, convertsBack := column.Codec.Decode, charset.Checker(charsetName)
+	loss := connect.Loss{Table: table, Column: column.Name, Remedy: "convert the column to utf8mb4",
+		Cause: "a key does not convert back from Unicode to " + charsetName + ", so different rows could replace each other"}
+	column.Codec.Decode = func(cell string) (any, bool) {
+		value, isExact := decode(cell)
+		text, isText := value.(string)
+		if !isText {
+			return value, isExact
+		}
+		if d, _ := read(cell); !convertsBack(d.text, text) { // decode has read it without an error
+			if err := o.Losses.Check(loss); err != nil {
+				return err, false
+			}
+		}
+		return value, isExact
+	}
 }
 
 func readerOf(definition *schema.Table, logged *replication.TableMapEvent, i int) (reader, error) {
@@ -107,7 +136,7 @@ func (o *Options) describeColumn(column *core.Column, table string, c *schema.Co
 		return err
 	}
 	for _, replace := range o.converters {
-		if replaced := replace(o, table+"."+c.Name, c, f); replaced != nil {
+		if replaced := replace(&Options{Options: o.Options, isAsked: true}, table+"."+c.Name, c, f); replaced != nil {
 			f = replaced
 			break
 		}
