@@ -37,9 +37,7 @@ type window struct {
 // chunk has the rows after one key, up to another.
 type chunk struct {
 	core.Chunk
-	table    *table
-	order    *order
-	from, to []string
+	keyRange
 	// end is the highest key when the snapshot began, so that it ends although its table grows.
 	end []string
 }
@@ -102,10 +100,10 @@ func (s *snapshots) stepIncremental(ctx context.Context) error {
 func (s *snapshots) addChunk(c *chunk) {
 	q, w := &s.at.Requests, &s.window
 	w.rows += s.events.AddChunk(&c.Chunk, s.snapshotSource(c.table, "incremental"))
-	q.ReadUpTo = &border{Key: c.order.key, Last: c.to}
+	q.ReadUpTo = &border{Key: c.order.key, Last: c.upTo}
 	q.End = c.end
 	s.reportIncremental(text.Plural(w.rows, "row"))
-	if slices.Equal(c.to, c.end) {
+	if slices.Equal(c.upTo, c.end) {
 		s.task.Log.Info("an incremental snapshot has ended", "table", text.Escape(w.name.String()),
 			"signal", text.Escape(q.Incremental[0].Signal))
 		s.endIncremental()
@@ -126,33 +124,36 @@ func (s *snapshots) readChunk(ctx context.Context, c *chunk, r core.Request[sche
 	if err := s.describeChunk(ctx, c, r); err != nil {
 		return err
 	}
-	locking, err := s.beginChunk(ctx)
+	c.locking, err = s.beginChunk(ctx)
 	if err != nil {
 		return err
 	}
+	defer s.endChunk(ctx)
 	db := s.view.Conn
-	defer func() { err = cmp.Or(err, db.ExecAll(ctx, "ROLLBACK")) }()
 	if q := s.at.Requests; c.order.continues(q.ReadUpTo) && len(q.End) == len(c.Key) {
-		c.from = q.ReadUpTo.Last
+		c.after = q.ReadUpTo.Last
 		c.end = q.End
 	} else if err := c.findEnd(ctx, db, r.Filter); err != nil || c.end == nil {
 		return err
 	}
 	limit := min(cmp.Or(s.window.limit, s.options.ChunkSize()), s.options.ChunkSize())
+	c.upTo = c.end
 	// The range is found without the filter, so that no query reads many rows.
-	within, args := c.between(c.end)
-	last := fmt.Sprintf("WHERE %s ORDER BY %s LIMIT %d, 1", within, c.order.list("", ", "), limit-1)
-	c.to, err = c.findKey(ctx, db, last, args...)
-	if err != nil {
+	switch to, err := c.findKey(ctx, db, "", limit-1); {
+	case err != nil:
 		return err
+	case to != nil:
+		c.upTo = to
 	}
-	if c.to == nil {
-		c.to = c.end
+	c.filter = r.Filter
+	p, err := c.readPage(ctx, db, core.BatchBytes+cellBytes*limit*len(c.table.Columns))
+	for row := range p.rows() {
+		c.Hold(c.table.Table, row)
 	}
-	isCut, err := c.fill(ctx, db, cmp.Or(r.Filter, "TRUE"), locking)
 	s.window.limit = 2 * limit
-	if isCut {
-		s.window.limit = c.Len()
+	if p.last != nil {
+		c.upTo = p.last
+		s.window.limit = p.count
 	}
 	return err
 }
@@ -199,6 +200,13 @@ func (s *snapshots) beginChunk(ctx context.Context) (locking string, err error) 
 	return locking, err
 }
 
+// endChunk ends that transaction. A page that was cut short has closed its session.
+func (s *snapshots) endChunk(ctx context.Context) {
+	if s.view.ExecAll(ctx, "ROLLBACK") != nil {
+		s.closeView()
+	}
+}
+
 // findEnd checks a request before its first chunk, and sets end unless the table is empty.
 func (c *chunk) findEnd(ctx context.Context, db *mysql.Conn, filter string) (err error) {
 	o := c.order
@@ -214,58 +222,7 @@ func (c *chunk) findEnd(ctx context.Context, db *mysql.Conn, filter string) (err
 		}
 	}
 	if err == nil {
-		c.end, err = c.findKey(ctx, db, "ORDER BY "+o.list(" DESC", ", ")+" LIMIT 1")
+		c.end, err = c.findKey(ctx, db, " DESC", 0)
 	}
 	return err
-}
-
-// between returns the condition for the rows after from, up to a key.
-func (c *chunk) between(to []string) (string, []any) {
-	after, first := c.order.condition(">", c.from)
-	upTo, second := c.order.condition("<=", to)
-	return after + " AND " + upTo, append(first, second...)
-}
-
-// findKey returns the key of the one row that some clauses select, or nil.
-func (c *chunk) findKey(ctx context.Context, db *mysql.Conn, clauses string, args ...any) (key []string, err error) {
-	definition := c.table.definition
-	var results []string
-	for _, i := range c.Key {
-		results = append(results, values.Select(&definition.Columns[i]))
-	}
-	query := fmt.Sprintf("SELECT %s FROM %s %s", strings.Join(results, ", "), quoteTable(definition.Name), clauses)
-	rows, err := db.Stream(ctx, query, args...)
-	if err != nil {
-		return nil, err
-	}
-	for row := make([]core.Cell, len(definition.Columns)); rows.Next(); {
-		for n, i := range c.Key {
-			row[i].Text = string(rows.Cells[n])
-		}
-		key, err = values.Key(definition, nil, c.Key, row)
-	}
-	return key, cmp.Or(rows.Err(), err)
-}
-
-// fill reads the rows. If they exceed a batch, it ends the chunk earlier.
-func (c *chunk) fill(ctx context.Context, db *mysql.Conn, filter, locking string) (isCut bool, err error) {
-	within, args := c.between(c.to)
-	rows, err := db.Stream(ctx, selectRows(c.table.Table, c.order, within+" AND ("+filter+"\n)")+locking, args...)
-	if err != nil {
-		return false, err
-	}
-	var buffer core.Events
-	var row []core.Cell
-	for rows.Next() {
-		isCut = buffer.Bytes >= core.BatchBytes
-		if !isCut {
-			row = make([]core.Cell, len(c.table.Columns))
-			buffer.CopyRow(row, rows.Cells)
-			c.Hold(c.table.Table, row)
-		}
-	}
-	if isCut {
-		c.to, err = values.Key(c.table.definition, nil, c.Key, row)
-	}
-	return isCut, cmp.Or(rows.Err(), err)
 }

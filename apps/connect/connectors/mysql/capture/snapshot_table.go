@@ -39,7 +39,7 @@ func (s *snapshots) readTable(ctx context.Context, name schema.Name, progress *c
 	if !s.view.isLocked {
 		watcher.Go(func() { stop(s.options.awaitWaiter(reading, name)) })
 	}
-	rows, err := s.view.Stream(reading, n.query, n.args...)
+	rows, err := n.open(reading, s.view.Conn)
 	// Without a key, each writer would make it begin again.
 	if s.view.isLocked && n.order.key != nil {
 		defer time.AfterFunc(lockedReadMax, func() { stop(errStale) }).Stop()
@@ -131,15 +131,10 @@ func (s *definitions) snapshotTable(ctx context.Context, name schema.Name) (*tab
 	return s.newTable(definition, nil)
 }
 
-// scan is the query for the rest of a table.
+// scan is the rest of a table. Without an order, it has the rows before the border again.
 type scan struct {
-	table *table
-	// order has no columns for a table without a unique key, and for a user's query. The query then
-	// returns the rows before the border again.
-	order *order
-	from  border
-	query string
-	args  []any
+	keyRange
+	from border
 }
 
 func (s *snapshots) planScan(ctx context.Context, name schema.Name) (*scan, error) {
@@ -148,14 +143,14 @@ func (s *snapshots) planScan(ctx context.Context, name schema.Name) (*scan, erro
 		return nil, err
 	}
 	s.tables.history.Put(t.definition)
-	n, own := &scan{table: t, order: &order{}}, s.options.Overrides[name.String()]
+	n, own := &scan{keyRange: wholeTable(t)}, s.options.Overrides[name.String()]
 	if len(s.at.Snapshot.Tables) == 0 {
 		own = cmp.Or(s.at.Requests.Blocking[0].Filter, own)
 	}
 	if own == "" {
 		n.order, err = readOrder(ctx, s.db, t.definition, uniqueKey(t.definition))
 	} else {
-		n.query, err = selectFromQuery(ctx, s.view.Conn, t.Table, t.definition, own)
+		n.ownQuery, err = selectFromQuery(ctx, s.view.Conn, t.Table, t.definition, own)
 	}
 	if err != nil {
 		return nil, err
@@ -164,38 +159,8 @@ func (s *snapshots) planScan(ctx context.Context, name schema.Name) (*scan, erro
 		s.repeatTable(name, "its key was altered")
 	}
 	n.from = *cmp.Or(s.at.Snapshot.ReadUpTo, &border{})
-	if own == "" {
-		var after string
-		after, n.args = n.order.condition(">", n.from.Last)
-		n.query = selectRows(t.Table, n.order, after)
-	}
+	n.after = n.from.Last
 	return n, nil
-}
-
-// isSelected reports whether events need a column. The user may lack the right to read the others.
-func isSelected(t *core.Table, i int) bool {
-	return slices.Contains(t.Fields, i) || slices.Contains(t.Key, i)
-}
-
-// selectRows returns a query with a result for each column.
-func selectRows(t *core.Table, o *order, condition string) string {
-	results := make([]string, len(t.Columns))
-	for i := range results {
-		results[i] = "NULL"
-		if isSelected(t, i) || slices.Contains(o.columns, i) {
-			results[i] = values.Select(&o.definition.Columns[i])
-		}
-	}
-	from := fmt.Sprintf("SELECT %s FROM %s", strings.Join(results, ", "), quoteTable(o.definition.Name))
-	if o.key == nil { // new rows come last in the table's own order
-		return from + " USE INDEX ()"
-	}
-	isSame := func(name string, k keyColumn) bool { return strings.EqualFold(name, k.Name) }
-	// The server may prefer to sort all rows.
-	if slices.EqualFunc(o.definition.PrimaryKey(), o.key, isSame) {
-		from += " FORCE INDEX (PRIMARY)"
-	}
-	return fmt.Sprintf("%s WHERE %s ORDER BY %s", from, condition, o.list("", ", "))
 }
 
 // selectFromQuery returns a query with a result for each column, from a user's query that has some.
@@ -258,7 +223,7 @@ func (s *snapshots) addScanned(ctx context.Context, n *scan, rows *mysql.Rows, p
 	row, source, hasRows := make([]core.Cell, len(t.Columns)), s.snapshotSource(t, "true"), false
 	setBorder := func() (err error) {
 		if hasRows {
-			at.Last, err = values.Key(t.definition, nil, n.order.columns, row)
+			at.Last, err = n.keyOf(row)
 			s.at.Snapshot.ReadUpTo = new(at)
 		}
 		return err

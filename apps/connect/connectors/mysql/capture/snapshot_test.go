@@ -40,6 +40,7 @@ func TestSnapshotsTypesAndValidation(t *testing.T) {
 		"server_variables": testValidationNamesVariables,
 		"cascades":         testCascadesAreLoggedOrStop,
 		"masks":            testMasksCoverWhatTheyMatch,
+		"ranges":           testRangesCoverATable,
 		"misfits":          testMisfitsStop,
 		"without_locks":    testSnapshotWithoutTableLocks,
 	}

@@ -45,7 +45,7 @@ func (c *cursor) startQuery(ctx context.Context, o *options, db *mysql.Conn) (er
 	var watcher sync.WaitGroup
 	life, end := context.WithCancelCause(ctx)
 	c.life = life
-	c.rows, err = db.Stream(life, selectRows(c.table.Table, &order{definition: c.table.definition}, ""))
+	c.rows, err = wholeTable(c.table).open(life, db)
 	watcher.Go(func() { end(o.awaitWaiter(life, c.table.name)) })
 	c.close = func() {
 		if c.rows != nil {

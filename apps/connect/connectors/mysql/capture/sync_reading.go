@@ -4,13 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
 
-	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql"
 	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/binlog"
 	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/schema"
-	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql/values"
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/tables/tablestatus"
@@ -135,21 +132,12 @@ func (y *syncer) beginGeneration(ctx context.Context, t *syncedTable) error {
 	return nil
 }
 
-// page has the rows of a chunk.
-type page struct {
-	// cells has one row after another.
-	cells []core.Cell
-	// end is the border after the rows, unless they are the last.
-	end    border
-	isLast bool
-}
-
 func (y *syncer) copyChunk(ctx context.Context, t *syncedTable) error {
 	described := y.describeChunks(t)
 	if described == nil {
 		return nil
 	}
-	p, fault := y.queryPage(ctx, t, described)
+	p, end, fault := y.queryPage(ctx, t, described)
 	// After later DDL, a name can stand for another type, or for a column that must stay hidden.
 	if err := cmp.Or(y.ruleOutDDL(ctx, y.at.Place, []schema.Name{t.name}), fault); err != nil {
 		return err
@@ -160,7 +148,7 @@ func (y *syncer) copyChunk(ctx context.Context, t *syncedTable) error {
 	}
 	y.storeProgress(t, t.progress().border, seen)
 	source := y.snapshots.snapshotSource(described, "true")
-	for row := range slices.Chunk(p.cells, len(described.Columns)) {
+	for row := range p.rows() {
 		for _, cell := range row {
 			y.events.Bytes += len(cell.Text)
 		}
@@ -168,8 +156,8 @@ func (y *syncer) copyChunk(ctx context.Context, t *syncedTable) error {
 			return err
 		}
 	}
-	if !p.isLast {
-		y.storeProgress(t, p.end, seen)
+	if end != nil {
+		y.storeProgress(t, *end, seen)
 		return nil
 	}
 	if err := y.source.catchUp(ctx, seen); err != nil {
@@ -187,57 +175,36 @@ func (y *syncer) addRead(ctx context.Context, t *table, row []core.Cell, source 
 	return nil
 }
 
-// queryPage holds the rows in memory, so that its transaction never waits for the broker.
-func (y *syncer) queryPage(ctx context.Context, t *syncedTable, described *table) (p page, err error) {
-	o, err := readOrder(ctx, y.db, described.definition, pagingKey(described.definition))
+// queryPage returns the next rows, and the border after them unless they are the last.
+func (y *syncer) queryPage(ctx context.Context, t *syncedTable, described *table) (p page, end *border, err error) {
+	r := keyRange{table: described, limit: cmp.Or(t.limit, y.options.ChunkSize())}
+	r.order, err = readOrder(ctx, y.db, described.definition, pagingKey(described.definition))
 	if err != nil {
-		return p, err
+		return p, nil, err
 	}
-	from := t.progress().border
-	if !o.continues(&from) { // under another collation, the rows so far are simply repeated
-		from = border{}
+	// Under another collation, the rows so far are simply repeated.
+	if from := t.progress().border; r.order.continues(&from) {
+		r.after = from.Last
 	}
-	locking, err := y.snapshots.beginChunk(ctx)
+	r.locking, err = y.snapshots.beginChunk(ctx)
 	if err != nil {
-		return p, err
+		return p, nil, err
 	}
-	db, limit := y.snapshots.view.Conn, cmp.Or(t.limit, y.options.ChunkSize())
-	if locking != "" {
-		limit = max(min(limit, y.options.ChunkSize())>>t.delays, 1)
+	defer y.snapshots.endChunk(ctx)
+	if r.locking != "" {
+		r.limit = max(min(r.limit, y.options.ChunkSize())>>t.delays, 1)
 	}
+	db := y.snapshots.view.Conn
 	if err := db.ExecAll(ctx, "SET max_sort_length = 32768, sort_buffer_size = 4194304"); err != nil {
-		return p, err
+		return p, nil, err
 	}
-	after, args := o.condition(">", from.Last)
-	rows, err := db.Stream(ctx, fmt.Sprint(selectRows(described.Table, o, after), " LIMIT ", limit, locking), args...)
+	p, err = r.readPage(ctx, db, chunkBytesMax)
 	if err != nil {
-		return p, err
+		return p, nil, err
 	}
-	count, size := p.fill(rows, limit)
-	t.limit = max(min(4*limit, chunkRowsMax, count*(chunkBytesMax/2)/max(size, 1)), 1)
-	if size >= chunkBytesMax || rows.Err() != nil || db.ExecAll(ctx, "ROLLBACK") != nil {
-		y.snapshots.closeView()
+	t.limit = max(min(4*r.limit, chunkRowsMax, p.count*(chunkBytesMax/2)/max(p.size, 1)), 1)
+	if p.last == nil {
+		return p, nil, nil
 	}
-	if p.isLast || rows.Err() != nil {
-		return p, rows.Err()
-	}
-	p.end.Key = o.key
-	p.end.Last, err = values.Key(described.definition, nil, o.columns, p.cells[len(p.cells)-len(rows.Cells):])
-	return p, err
-}
-
-// fill reads and closes a result. If the rows exceed chunkBytesMax, that ends the session.
-func (p *page) fill(rows *mysql.Rows, limit int) (count, size int) {
-	const cellBytes = 24
-	defer rows.Close()
-	var buffer core.Events
-	width := len(rows.Cells)
-	p.cells = make([]core.Cell, 0, min(limit*width, chunkBytesMax/cellBytes))
-	for ; size < chunkBytesMax && rows.Next(); count++ {
-		p.cells = append(p.cells, make([]core.Cell, width)...)
-		buffer.CopyRow(p.cells[count*width:], rows.Cells)
-		size = buffer.Bytes + cellBytes*len(p.cells)
-	}
-	p.isLast = count < limit && size < chunkBytesMax
-	return count, size
+	return p, &border{Key: r.order.key, Last: p.last}, nil
 }
