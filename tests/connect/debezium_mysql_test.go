@@ -21,8 +21,9 @@ import (
 
 const rowsOnly = " include.schema.changes=false"
 
-// debeziumsLosses accepts the losses of Debezium's defaults: truncates, migrations and zero dates.
-const debeziumsLosses = "skipped.operations=t snapshot.altered.tables=false exact.value.headers=false "
+// debeziumsLosses accepts the losses of Debezium's defaults: truncates, migrations, zero dates, nulls.
+const debeziumsLosses = "skipped.operations=t snapshot.altered.tables=false exact.value.headers=false " +
+	javasNulls + " "
 
 // binlogConfigurations are the [usualConfigurations] of MySQL and MariaDB.
 var binlogConfigurations = []struct {

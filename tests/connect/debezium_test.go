@@ -22,7 +22,8 @@ import (
 const (
 	plainJSON = " key.converter=" + jsonConverter + " value.converter=" + jsonConverter +
 		" key.converter.schemas.enable=false value.converter.schemas.enable=false"
-	unwrap      = " transforms=row transforms.row.type=io.debezium.transforms.ExtractNewRecordState"
+	unwrap = " transforms=row transforms.row.type=io.debezium.transforms.ExtractNewRecordState" +
+		" transforms.row.replace.null.with.default=true"
 	outboxRoute = " transforms=out transforms.out.type=io.debezium.transforms.outbox.EventRouter"
 )
 
@@ -68,7 +69,9 @@ func TestEventsEqualDebeziums(t *testing.T) {
 	java, own := startJavaCluster(t, javaBroker.Addr), startSuccessor(t, ownBroker.Addr, t.TempDir())
 	for side, w := range []workerProcess{own, java} {
 		for _, c := range usualConfigurations {
-			put(t, w.rest, c.name, debeziumSettings(database, "cdc_"+c.name), strings.Fields(fmt.Sprintf("slot.name=%s%d %s", c.name, side, c.settings)))
+			// Debezium has a generated column only in its snapshot, and Troupe in changes too.
+			common := append(debeziumSettings(database, "cdc_"+c.name), javasNulls, "column.exclude.list=public.orders.doubled")
+			put(t, w.rest, c.name, common, strings.Fields(fmt.Sprintf("slot.name=%s%d %s", c.name, side, c.settings)))
 		}
 	}
 	awaitSQL(t, database, java.rest, "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'", fmt.Sprint(2*len(usualConfigurations)))

@@ -26,13 +26,15 @@ const javaPatience = 5 * time.Minute
 const (
 	jsonConverter   = "org.apache.kafka.connect.json.JsonConverter"
 	stringConverter = "org.apache.kafka.connect.storage.StringConverter"
+	// javasNulls is a default of Java, which Troupe applies only on request.
+	javasNulls = "value.converter.replace.null.with.default=true"
 )
 
 // workerProperties writes the file of a distributed Java worker, which Troupe's worker reads too.
 func workerProperties(t *testing.T, brokers, address string) string {
 	lines := []string{"bootstrap.servers=" + brokers, "listeners=http://" + address, "group.id=java", "plugin.path=" + servers.DebeziumPlugins(t),
 		"plugin.discovery=service_load", "key.converter=" + jsonConverter, "value.converter=" + jsonConverter, "offset.flush.interval.ms=1000",
-		"offset.storage.partitions=1", "status.storage.partitions=1"}
+		"offset.storage.partitions=1", "status.storage.partitions=1", javasNulls}
 	for _, store := range []string{"config", "offset", "status"} {
 		lines = append(lines, store+".storage.topic=java-"+store, store+".storage.replication.factor=1")
 	}

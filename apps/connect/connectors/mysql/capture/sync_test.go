@@ -237,6 +237,8 @@ func testSyncRefusals(r *syncRig) {
 		CREATE TABLE p (id int PRIMARY KEY); CREATE TABLE xä (id int); CREATE TABLE e (k enum('') KEY);
 		CREATE TABLE c (id int, FOREIGN KEY (id) REFERENCES p (id) ON DELETE CASCADE);
 		CREATE TABLE rare (id int PRIMARY KEY, v text CHARACTER SET big5); INSERT INTO rare VALUES (1, x'c6a1');
+		CREATE TABLE twins (k varbinary(2) KEY); INSERT INTO twins VALUES (x'81e6'), (x'879a');
+		ALTER TABLE twins MODIFY k char(1) CHARACTER SET cp932 COLLATE cp932_bin;
 		CREATE USER narrow; GRANT SELECT ON c TO narrow`)
 	_, twin, _ := strings.Cut(tablesync.TopicName(r.task().Config.Text("topic.prefix")+".refusals.xä"), ".refusals.")
 	r.run("CREATE TABLE `" + twin + "` (id int)")
@@ -247,7 +249,8 @@ func testSyncRefusals(r *syncRig) {
 	r.contains(check(r.Context(), r.task("database.user=narrow")), map[bool]string{
 		true: "GRANT SELECT ON `refusals`.`p`", false: "GRANT LOCK TABLES ON `refusals`.*"}[r.server.IsMariaDB])
 	r.start()
-	for table, cause := range map[string]string{"odd": "dec8", "merged": "engine", twin: "share", "rare": "decoded"} {
+	for table, cause := range map[string]string{"odd": "dec8", "merged": "engine", twin: "share", "rare": "decoded",
+		"twins": "does not convert back"} {
 		r.contains(r.awaitPhase(table, tablestatus.Stopped).cause, cause)
 	}
 	r.run("INSERT INTO odd VALUES (1, 'a'); INSERT INTO p VALUES (1); INSERT INTO `" + twin + "` VALUES (1)")
