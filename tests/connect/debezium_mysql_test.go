@@ -21,7 +21,7 @@ import (
 
 const rowsOnly = " include.schema.changes=false"
 
-// debeziumsLosses accepts the losses of Debezium's defaults: truncates, migrations, zero dates, nulls.
+// debeziumsLosses accepts what Debezium loses by default: truncates, migrations, zero dates, nulls.
 const debeziumsLosses = "skipped.operations=t snapshot.altered.tables=false exact.value.headers=false " +
 	javasNulls + " "
 

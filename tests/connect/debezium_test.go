@@ -70,7 +70,8 @@ func TestEventsEqualDebeziums(t *testing.T) {
 	for side, w := range []workerProcess{own, java} {
 		for _, c := range usualConfigurations {
 			// Debezium has a generated column only in its snapshot, and Troupe in changes too.
-			common := append(debeziumSettings(database, "cdc_"+c.name), javasNulls, "column.exclude.list=public.orders.doubled")
+			common := append(debeziumSettings(database, "cdc_"+c.name), javasNulls,
+				"column.exclude.list=public.orders.doubled")
 			put(t, w.rest, c.name, common, strings.Fields(fmt.Sprintf("slot.name=%s%d %s", c.name, side, c.settings)))
 		}
 	}

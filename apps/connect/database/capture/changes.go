@@ -49,7 +49,8 @@ func (e *Events) AddDelete(ctx context.Context, task *connect.SourceTask, t *Tab
 	return err
 }
 
-// AddTruncate appends a truncate. A compacted topic takes no record without a key, so that is a loss.
+// AddTruncate appends a truncate. A compacted topic takes no record without a key, so that is a
+// loss.
 func (e *Events) AddTruncate(ctx context.Context, task *connect.SourceTask, t *Table, source *connect.Struct) error {
 	isCompacted, err := task.IsCompacted(ctx, t.Topic)
 	switch {

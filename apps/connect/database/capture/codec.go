@@ -20,8 +20,8 @@ type Inexact struct {
 	Value any
 	// Text is the exact value, as the database writes it.
 	Text string
-	// Cause, unless it is empty, is the [connect.Loss.Cause] for a field that consumers would take for
-	// another value. Such a value stops the task unless the user has set exact.value.headers.
+	// Cause, unless it is empty, is the [connect.Loss.Cause] for a field that consumers would take
+	// for another value. Such a value stops the task unless the user has set exact.value.headers.
 	Cause string
 	// OmitsHeader leaves the header out once the user has accepted that loss.
 	OmitsHeader bool

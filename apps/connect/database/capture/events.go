@@ -44,7 +44,8 @@ type Events struct {
 	Bytes int
 	// sync is nil without table.sync.
 	sync *Sync
-	// err is the first error of a decoder, or a loss. No batch is flushed after it, unless sync takes it.
+	// err is the first error of a decoder, or a loss. No batch is flushed after it, unless sync
+	// takes it.
 	err error
 	// connector and prefix are strings for the field "source".
 	connector, prefix any
@@ -162,8 +163,9 @@ func (e *Events) noteInexact(t *Table, c *Column, image cdc.Image, value any, te
 	return value
 }
 
-// acceptsMisfit reports whether the user accepts a field that misrepresents its value, and otherwise
-// fails the batch. An old value never does that, so an update or delete can remove it from a table.
+// acceptsMisfit reports whether the user accepts a field that misrepresents its value, and
+// otherwise fails the batch. An old value never does that, so an update or delete can remove it
+// from a table.
 func (e *Events) acceptsMisfit(t *Table, c *Column, image cdc.Image, cause string) bool {
 	err := e.options.Losses.Check(connect.Loss{Table: t.String(), Column: c.Name, Cause: cause,
 		Remedy: "set " + exactSetting + "=true to carry the value in a header", Consent: exactSetting + "=false"})

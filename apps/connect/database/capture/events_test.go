@@ -106,7 +106,8 @@ func TestMisfitNeedsASetting(t *testing.T) {
 func TestCompactedTopicTakesNoTruncate(t *testing.T) {
 	for _, isCompacted := range []bool{false, true} {
 		e, table := newTestEvents(t, TextCodec(""))
-		task := &connect.SourceTask{IsCompacted: func(context.Context, string) (bool, error) { return isCompacted, nil }}
+		task := &connect.SourceTask{}
+		task.IsCompacted = func(context.Context, string) (bool, error) { return isCompacted, nil }
 		err := e.AddTruncate(t.Context(), task, table, nil)
 		if strings.Contains(fmt.Sprint(err), skipTruncates) != isCompacted || (len(e.Records) == 0) != isCompacted {
 			t.Errorf("compacted=%v: %d records, and %v", isCompacted, len(e.Records), err)

@@ -18,7 +18,8 @@ func newTestOptions(t *testing.T, settings string) *Options {
 		name, value, _ := strings.Cut(setting, "=")
 		values[name] = value
 	}
-	config, err := connect.NewConfig(append(Settings("SCHEMA"), connect.Setting{Name: "snapshot.mode", Default: "initial"},
+	config, err := connect.NewConfig(append(Settings("SCHEMA"),
+		connect.Setting{Name: "snapshot.mode", Default: "initial"},
 		connect.Setting{Name: connect.AcceptLossSetting}, connect.Setting{Name: "transforms", Kind: connect.List},
 		connect.Setting{Name: "transforms.*"}, connect.Setting{Name: "predicates.*"}), values)
 	losses, ofLosses := connect.NewLosses(config)

@@ -14,8 +14,8 @@ const skipTruncates = "skipped.operations=t"
 
 // Verdict is the decision about a migration. It is zero for a harmless migration.
 type Verdict struct {
-	// Stop, unless it is nil, is a loss that the user has not accepted. The source must fail with it
-	// before its offset passes the migration. The other fields are then zero.
+	// Stop, unless it is nil, is a loss that the user has not accepted. The source must fail with
+	// it before its offset passes the migration. The other fields are then zero.
 	Stop error
 	// Truncates asks for a truncate event before any row that is read again.
 	Truncates  bool
@@ -131,8 +131,9 @@ func (o *Options) obstacleToReading(m Migration) obstacle {
 	return obstacle{}
 }
 
-// obstacleToTruncate returns why copies of a table are not emptied. needsReading is set if the table
-// still has rows. A setting that only limits snapshots does not accept that copies keep old rows.
+// obstacleToTruncate returns why copies of a table are not emptied. needsReading is set if the
+// table still has rows. A setting that only limits snapshots does not accept that copies keep old
+// rows.
 func (o *Options) obstacleToTruncate(m Migration, needsReading bool) obstacle {
 	hasOldKeys, unread := m.causeOf(KeyChanged, KeyRedeclared) != "", o.obstacleToReading(m)
 	isSkipped := o.Skips(cdc.Truncate) || (o.Skips(cdc.Delete) && !hasOldKeys)
@@ -167,8 +168,8 @@ func (o *Options) becauseOf(setting string) obstacle {
 	return obstacle{setting + " is " + o.Text(setting), setting + "=" + o.Text(setting)}
 }
 
-// IsOutbox reports whether an EventRouter gets a table's events. Only a predicate on the table's own
-// topic can show that it does not.
+// IsOutbox reports whether an EventRouter gets a table's events. Only a predicate on the table's
+// own topic can show that it does not.
 func (o *Options) IsOutbox(table string) bool {
 	schema, name, _ := strings.Cut(table, ".")
 	isRerouted := false

@@ -104,7 +104,8 @@ func (e *Event) LogsCascades(isMariaDB bool) bool {
 	return !isMariaDB && c.number(flagsBytes)&useSQLForeignKey != 0
 }
 
-// SkipsForeignKeys reports whether rows were written with foreign_key_checks=0, so nothing cascaded.
+// SkipsForeignKeys reports whether rows were written with foreign_key_checks=0, so nothing
+// cascaded.
 func (e *Event) SkipsForeignKeys() bool {
 	const noForeignKeyChecks = 1 << 1
 	c := cursor{rest: e.Body}

@@ -136,8 +136,9 @@ func (c *cascades) areOutdatedBy(statement *schema.Statement) bool {
 	if c == nil || (statement.Kind != schema.KindTable && statement.Kind != schema.KindDatabase) {
 		return false
 	}
+	isNamed := func(x cascade) bool { return statement.Names(x.cause.Table) || statement.Names(x.child) }
 	for _, all := range c.byParent {
-		if slices.ContainsFunc(all, func(x cascade) bool { return statement.Names(x.cause.Table) || statement.Names(x.child) }) {
+		if slices.ContainsFunc(all, isNamed) {
 			return true
 		}
 	}

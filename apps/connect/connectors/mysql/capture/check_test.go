@@ -88,7 +88,8 @@ func testCascadesAreLoggedOrStop(r *rig) {
 	const child = " (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES parent (id)"
 	r.useAccount("")
 	r.exec("CREATE TABLE parent (id INT PRIMARY KEY, n INT)", "CREATE TABLE moved"+child+" ON UPDATE CASCADE)",
-		"CREATE TABLE plain"+child+")", "INSERT parent VALUES (1, 0), (2, 0), (3, 0), (4, 0)", "INSERT moved VALUES (2)")
+		"CREATE TABLE plain"+child+")", "INSERT parent VALUES (1, 0), (2, 0), (3, 0), (4, 0)",
+		"INSERT moved VALUES (2)")
 	r.start("snapshot.mode=no_data", "skipped.operations=c", "tombstones.on.delete=false",
 		"table.exclude.list=DB.parent")
 	r.must(check(r.Context(), r.task()))
@@ -98,7 +99,7 @@ func testCascadesAreLoggedOrStop(r *rig) {
 		"DELETE FROM parent WHERE id = 4", "SET foreign_key_checks = 1")
 	r.expect(r.drain())
 	r.exec("DELETE FROM parent WHERE id = 1")
-	if slices.Equal(r.db.Rows("SHOW VARIABLES LIKE 'innodb_native_foreign_keys'"), []string{"innodb_native_foreign_keys|OFF"}) {
+	if slices.Contains(r.db.Rows("SHOW VARIABLES LIKE 'innodb_native%'"), "innodb_native_foreign_keys|OFF") {
 		r.must(check(r.Context(), r.task()))
 		r.expect(r.drain(), "late d {id:1} {id:1} null")
 		return

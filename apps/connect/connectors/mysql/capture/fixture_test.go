@@ -109,7 +109,8 @@ func (r *rig) task(settings ...string) *connect.Task {
 	losses, err := connect.NewLosses(config)
 	r.must(err)
 	losses.Report = func(l connect.Loss) { r.details.Store(tablestatus.AcceptedLosses, l.Name()+": "+l.Cause) }
-	return &connect.Task{Group: "group", Name: r.name, Count: 1, Config: config, Directories: r.directories, Losses: losses,
+	return &connect.Task{Group: "group", Name: r.name, Count: 1, Config: config, Directories: r.directories,
+		Losses: losses,
 		Log:    slog.New(slog.NewTextHandler(io.MultiWriter(r.Output(), &r.logged), nil)),
 		Report: func(name, value string) { r.details.Store(name, value) }}
 }

@@ -127,7 +127,8 @@ func testUnseenChanges(r *rig) {
 
 func testMigrationWithoutKey(r *rig) {
 	r.streaming()
-	r.exec("CREATE TABLE b (n int)", "ALTER TABLE b ADD m int NOT NULL", "RENAME TABLE b TO a", "INSERT INTO a VALUES (1, 2)")
+	r.exec("CREATE TABLE b (n int)", "ALTER TABLE b ADD m int NOT NULL", "RENAME TABLE b TO a",
+		"INSERT INTO a VALUES (1, 2)")
 	r.expect(r.drain(), "a c null null {n:1,m:2}")
 	r.exec("ALTER TABLE a ADD x int DEFAULT 3", "INSERT INTO a VALUES (4, 5, 6)")
 	r.expectStop("keyless.a: copies would differ (x was added with a default)", "accept.loss=DB.a")

@@ -13,8 +13,8 @@ import (
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 )
 
-// keyRange reads a part of a table in the order of a key. Snapshots, incremental snapshots and syncs
-// all read through it. They differ in the ranges that they choose, and in their transactions.
+// keyRange reads a part of a table in the order of a key. Snapshots, incremental snapshots and
+// syncs all read through it. They differ in the ranges that they choose, and in their transactions.
 type keyRange struct {
 	table *table
 	// order has no columns for a table that is read as a whole, in its own order.
@@ -90,7 +90,8 @@ func (r keyRange) keyOf(row []core.Cell) ([]string, error) {
 
 // findKey skips some keys of the range and returns the next, or nil. direction is "" or " DESC". It
 // ignores the filter.
-func (r keyRange) findKey(ctx context.Context, db *mysql.Conn, direction string, skipped int) (key []string, err error) {
+func (r keyRange) findKey(ctx context.Context, db *mysql.Conn, direction string, skipped int,
+) (key []string, err error) {
 	within, args := r.bounds()
 	rows, err := db.Stream(ctx, fmt.Sprintf("%s WHERE %s ORDER BY %s LIMIT %d, 1",
 		r.selection(func(int) bool { return false }), within, r.order.list(direction, ", "), skipped), args...)

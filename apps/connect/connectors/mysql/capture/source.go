@@ -36,7 +36,8 @@ type source struct {
 	gtids binlog.GTIDs
 	// programs is nil until DML is logged as a statement, and again after DDL.
 	programs *schema.Programs
-	// cascades is nil until a write can have cascaded without events, and again after DDL that affects it.
+	// cascades is nil until a write can have cascaded without events, and again after DDL that
+	// affects it.
 	cascades *cascades
 	topics   topicRows
 	// isScopeStored is set after the task's first batch.

@@ -135,7 +135,8 @@ func (s *source) applyDDL(ctx context.Context, e *binlog.Event, statement *schem
 func (s *source) migrate(ctx context.Context, e *binlog.Event, t *schema.Table, changes []core.Change) (err error) {
 	m := s.migrationOf(t, changes...)
 	if m.NeedsTopic() {
-		m.IsCompacted, err = s.task.IsCompacted(ctx, s.options.TopicName(s.options.Prefix, t.Name.Database, t.Name.Table))
+		topic := s.options.TopicName(s.options.Prefix, t.Name.Database, t.Name.Table)
+		m.IsCompacted, err = s.task.IsCompacted(ctx, topic)
 		if err != nil {
 			return err
 		}

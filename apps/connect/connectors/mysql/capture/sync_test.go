@@ -155,7 +155,7 @@ func testSyncBusyParent(r *syncRig) {
 	r.expectEqual("c")
 }
 
-// Even a strict session can lose values without an error. A source without the sync reports that.
+// Even a strict session can lose values without an error. A source without the sync repairs that.
 func testSyncQuietLosses(r *syncRig) {
 	r.run(`CREATE TABLE a (id int PRIMARY KEY) PARTITION BY LIST (id) (PARTITION p VALUES IN (1, 2, 3));
 		INSERT INTO a VALUES (1), (2), (3);
@@ -167,8 +167,7 @@ func testSyncQuietLosses(r *syncRig) {
 	r.expectEqual("a", "b")
 	r.start("table.sync=false")
 	r.run("ALTER TABLE a REORGANIZE PARTITION p INTO (PARTITION p VALUES IN (1))")
-	r.drain()
-	r.contains(r.detail(tablestatus.MissingDeletes), "quiet.a")
+	r.expect(r.drain(), truncated, "a r {id:1} null {id:1}")
 }
 
 func testSyncGaps(r *syncRig) {

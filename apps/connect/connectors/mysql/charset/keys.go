@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// Checker returns a function that reports whether the result of a [Decoder] converts back to the same
-// bytes. Two different texts that pass it are different in Unicode too.
+// Checker returns a function that reports whether the result of a [Decoder] converts back to the
+// same bytes. Two different texts that pass it are different in Unicode too.
 func Checker(name string) func(raw, text string) bool {
 	switch name {
 	case "utf8", "utf8mb3", "utf8mb4", "ascii", "binary":

@@ -102,7 +102,8 @@ func (c *catalog) readColumns() error {
 		})
 }
 
-// inputsOf returns the names in a GENERATION_EXPRESSION, in which MySQL escapes the quotes of strings.
+// inputsOf returns the names in a GENERATION_EXPRESSION, in which MySQL escapes the quotes of
+// strings.
 func (c *catalog) inputsOf(expression string) []string {
 	if !c.session.IsMariaDB {
 		expression = strings.NewReplacer(`\\`, `\`, `\'`, `'`).Replace(expression)

@@ -77,8 +77,8 @@ type Column struct {
 	IsSetOnUpdate bool `json:"onUpdate,omitempty"`
 	// IsGenerated marks a virtual or stored column that an expression computes.
 	IsGenerated bool `json:"generated,omitempty"`
-	// Inputs has the names in that expression as they were then: see [Table.InputsOf]. Release 0.7.0
-	// has stored none.
+	// Inputs has the names in that expression as they were then: see [Table.InputsOf]. Release
+	// 0.7.0 has stored none.
 	Inputs []string `json:"inputs,omitempty"`
 	// IsInvisible marks a column that SELECT * leaves out.
 	IsInvisible bool   `json:"invisible,omitempty"`
