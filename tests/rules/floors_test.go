@@ -58,6 +58,8 @@ var layers = []layer{
 	{name: "persistence", packages: []string{"persistence/.*"}, allowed: []string{"persistence/.*"}},
 	{name: "schema formats", packages: []string{schemaFormats}, allowed: []string{schemaFormats}, forbidden: append(environment, "net/http")},
 	{name: "TLS of clients", packages: []string{"internal/format/ssl"}, allowed: []string{"internal/format/keystore"}},
+	{name: "patterns of settings", packages: []string{"internal/format/pattern"},
+		allowed: []string{"internal/format/text"}, forbidden: environment},
 	{name: "units of settings", packages: []string{"internal/format/units"},
 		allowed: []string{"internal/format/(text|when)"}, forbidden: environment},
 	{name: "config providers", packages: []string{"internal/format/provider"},
