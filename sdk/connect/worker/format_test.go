@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
+	"github.com/troupe-broker/troupe/sdk/embed"
 )
 
 const (
@@ -136,4 +137,23 @@ func TestAWorkerWaitsForThoseOfAnOlderRelease(t *testing.T) {
 	must(t, err)
 	awaitForms(c, "in", "value precise logical")
 	c.Put("in", settings...)
+}
+
+func TestANewNameSurvivesARollbackOnlyWhileTheLevelIsHeld(t *testing.T) {
+	t.Parallel()
+	for held, want := range map[string]string{"7": "format defaults edition", "8": "format"} {
+		c := connecttest.StartWith(t, worker.Options{Connectors: []*connect.Connector{formProbe()}},
+			embed.Set("feature.level.hold", held))
+		c.Put("new", "connector.class=Probe", "count=0", "topic=t")
+		awaitForms(c, "new", "value precise logical")
+		var fields []string
+		for _, r := range c.Broker.ReadAll("troupe-connect-offsets") {
+			if field, isOfName := strings.CutSuffix(string(r.Key), `":"new"}`); isOfName {
+				fields = append(fields, strings.TrimPrefix(field, `{"`))
+			}
+		}
+		if got := strings.Join(fields, " "); got != want {
+			t.Errorf("level %s has the records %q, want %q", held, got, want)
+		}
+	}
 }
