@@ -3,7 +3,8 @@
 //
 // A poll is one statement in one snapshot, whose rows stream into batches. Rows are ordered by
 // their timestamp and counter, and rows that tie in those by their primary key or their content.
-// The order is total, so an offset can lie between any two rows.
+// The order is total, so an offset can lie between any two rows. An offset never passes a position
+// that a row of an open transaction can have.
 //
 // # Offsets and equal timestamps
 //
@@ -77,7 +78,7 @@ func (all dialects) dial(ctx context.Context, t *connect.Task) (Database, error)
 func (all dialects) check(ctx context.Context, t *connect.Task) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	o, wrong := newOptions(t.Config)
+	o, wrong := newOptions(t)
 	db, err := all.dial(ctx, t)
 	if err != nil {
 		return errors.Join(wrong, err)
@@ -89,6 +90,13 @@ func (all dialects) check(ctx context.Context, t *connect.Task) error {
 	relations, err := o.list(ctx, db)
 	for i := 0; err == nil && i < len(relations); i++ {
 		err = o.checkRelation(ctx, db, relations[i])
+	}
+	for i := 0; err == nil && !o.isBulk() && i < len(relations); i++ {
+		var isHidden bool
+		_, isHidden, err = o.findOpen(ctx, db, relations[i])
+		if !isHidden || o.delay != 0 {
+			break // all relations have the same result
+		}
 	}
 	for _, name := range o.unlisted(relations) {
 		if err == nil {

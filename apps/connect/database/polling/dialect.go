@@ -33,6 +33,10 @@ type Database interface {
 	Tables(ctx context.Context, schemaPattern string) ([]Table, error)
 	// CheckUnlisted fails if a name of table.whitelist may be hidden from Tables for lack of a right.
 	CheckUnlisted(ctx context.Context, name string) error
+	// Transactions lists the open ones of other sessions that have written or are writing. With
+	// withReaders it adds those whose later rows would get the time of their start. It runs outside a
+	// transaction, and can return a *[HiddenError].
+	Transactions(ctx context.Context, withReaders bool) ([]Transaction, error)
 	// Begin starts a read-only transaction with one snapshot, and returns the database's time in the
 	// zone of the session.
 	Begin(ctx context.Context) (time.Time, error)
@@ -49,6 +53,24 @@ type Database interface {
 	Text(c *Column, raw []byte) string
 	Close()
 }
+
+// Transaction is an open transaction, or a running statement.
+type Transaction struct {
+	// ID is empty if a later listing cannot recognize it.
+	ID string
+	// Session names it for an operator, such as "the process 4711".
+	Session string
+	// Age is at least the time since its start, if HasAge is set.
+	Age    time.Duration
+	HasAge bool
+	// CanContinue is set if an earlier listing can have shown its work under another ID.
+	CanContinue bool
+}
+
+// HiddenError is the error of a database that does not show its open transactions.
+type HiddenError struct{ Cause, Remedy string }
+
+func (e *HiddenError) Error() string { return e.Cause }
 
 // Rows is the result of a Selection.
 type Rows interface {
@@ -118,12 +140,15 @@ type Column struct {
 	Kind Kind
 	// Index is its place in a row, for the dialect's own use.
 	Index int
-	// Precision is 0 for a Numeric that has none. For Bits it is their number.
+	// Precision is 0 for a Numeric that has none. For Bits it is their number. The Scale of a Time or
+	// Timestamp is the number of digits in the fraction of its second.
 	Precision, Scale int
 	// HasZone is set if the values are instants. Other times are wall-clock times, held in UTC.
 	HasZone bool
 	// IsSessionTime is set if the values follow the session's clock, whatever db.timezone is.
 	IsSessionTime bool
+	// IsShifted is set if that clock is not in db.timezone, so the values give wrong instants.
+	IsShifted bool
 	// Tick is the step of the clock that writes the column, if it is coarse. The rows of the current
 	// step are not read, since more can follow.
 	Tick       time.Duration
@@ -163,6 +188,10 @@ type Selection struct {
 	// Each of these bounds has values for the first terms of the order, or is empty. A value is a
 	// time.Time, an int64, or the Text of a key's column.
 	Above, AtLeast, Equal, Below []any
+	// IsNull asks for the rows whose first term is NULL instead, in any order.
+	IsNull bool
+	// IsDescending reverses an order that has one term.
+	IsDescending bool
 	// Skip and Limit count rows. A Limit of 0 is none.
 	Skip, Limit int64
 	// Suffix is the user's SQL for the end of the statement.

@@ -23,8 +23,6 @@ type behavior struct {
 	omitsPrecision bool
 	// writesZeroPrecision writes that parameter as 0 for a column without a precision.
 	writesZeroPrecision bool
-	// readsInitialMillis starts at timestamp.initial.ms instead of timestamp.initial.
-	readsInitialMillis bool
 }
 
 func behaviorOf(c connect.Config) behavior {
@@ -34,7 +32,7 @@ func behaviorOf(c connect.Config) behavior {
 	case confluentClass:
 		return behavior{trustsNotNull: true, writesZeroPrecision: true}
 	}
-	return behavior{trustsNotNull: true, omitsPrecision: true, readsInitialMillis: c.JavaClass() == aivenClass}
+	return behavior{trustsNotNull: true, omitsPrecision: true}
 }
 
 func javaClasses(properties []string) []connect.JavaClass {
@@ -50,7 +48,7 @@ func javaClasses(properties []string) []connect.JavaClass {
 		Name:     aivenClass,
 		Defaults: javaDefaults(map[string]string{"numeric.default.scale": "0"}),
 		Settings: append(connect.Ignored("sql.quote.identifiers"),
-			connect.Setting{Name: "timestamp.initial.ms", Kind: connect.Integer, Default: "0", Min: NegativeInfinity,
+			connect.Setting{Name: "timestamp.initial.ms", Kind: connect.Integer, Min: NegativeInfinity,
 				Doc: "The first poll reads the rows after this Unix time."},
 			connect.Setting{Name: "table.names.qualify", Kind: connect.Boolean, Default: "true", Doc: "With false, the search path finds the tables."}),
 		IsComplete:  true,
@@ -61,7 +59,8 @@ func javaClasses(properties []string) []connect.JavaClass {
 
 // javaDefaults adds the defaults that both classes have.
 func javaDefaults(own map[string]string) map[string]string {
-	maps.Copy(own, map[string]string{"timestamp.initial": "0", "incrementing.initial": "-1", "other.columns": "skip", "date.calendar.system": "LEGACY"})
+	maps.Copy(own, map[string]string{"incrementing.initial": "-1", "other.columns": "skip",
+		"date.calendar.system": "LEGACY", "timestamp.granularity": "connect_logical"})
 	return own
 }
 

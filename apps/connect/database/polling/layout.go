@@ -17,8 +17,6 @@ type layout struct {
 	schema  *connect.Schema
 	// fields has an entry for each field of the schema.
 	fields []field
-	// skipped names the columns without a field.
-	skipped []string
 
 	order Order
 	// times, counter and key are the indexes of the order's columns. counter has one at most.
@@ -35,14 +33,16 @@ type field struct {
 func (o *options) newLayout(r Relation, columns []Column) (*layout, error) {
 	l := &layout{columns: columns, schema: &connect.Schema{Type: connect.TypeStruct, Name: r.Table.Name}, calendar: o.calendar}
 	for i, c := range columns {
+		if err := o.checkColumn(r, c); err != nil {
+			return nil, err
+		}
 		if c.Kind == Other && o.skipsOthers {
-			l.skipped = append(l.skipped, c.Name)
 			continue
 		}
 		if l.schema.Index(c.Name) >= 0 {
 			return nil, connect.Invalid("query", "two columns are named %q: rename one with AS", c.Name)
 		}
-		schema, convert := o.typeOf(c)
+		schema, convert := o.typeOf(o.lossName(r), c)
 		// An outer join can make any column NULL.
 		schema.Optional = c.IsOptional || (r.Query != "" && !o.behavior.trustsNotNull)
 		if c.ZeroDate == ZeroIsNull && !o.behavior.trustsNotNull {
@@ -58,6 +58,35 @@ func (o *options) newLayout(r Relation, columns []Column) (*layout, error) {
 		l.breakTies()
 	}
 	return l, nil
+}
+
+// checkColumn refuses a column whose type shows a loss, unless the user has accepted it.
+func (o *options) checkColumn(r Relation, c Column) error {
+	loss := connect.Loss{Table: o.lossName(r), Column: c.Name}
+	switch {
+	case c.Kind == Other && o.skipsOthers:
+		loss.Cause = "Java's classes leave out a column of this type"
+		loss.Remedy = "set other.columns=text"
+		loss.Consent = "other.columns=skip"
+		return blame("other.columns", o.losses.Check(loss))
+	case c.IsShifted:
+		loss.Cause = "its times would be shifted, since the server's time zone is not db.timezone"
+		loss.Remedy = "set db.timezone to the server's zone and reset any offsets by timestamp"
+		return blame("db.timezone", o.losses.Check(loss))
+	}
+	return nil
+}
+
+// nullableTerm returns the column of the order's first term, unless that term is never NULL.
+func (l *layout) nullableTerm(r Relation) string {
+	term := l.times
+	if len(term) == 0 {
+		term = l.counter
+	}
+	if r.Query == "" && slices.ContainsFunc(term, func(i int) bool { return !l.columns[i].IsOptional }) {
+		return ""
+	}
+	return l.columns[term[0]].Name
 }
 
 func (l *layout) isBulk() bool { return len(l.times)+len(l.counter) == 0 }

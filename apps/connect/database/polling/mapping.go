@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/database/jdbc"
 	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -23,16 +24,18 @@ type mapping struct {
 	hasDefaultScale       bool
 	skipsOthers           bool
 	calendar              jdbc.Calendar
+	losses                *connect.Losses
 }
 
 // conversion turns a decoded value into that of a field. nil keeps the value.
 type conversion func(any) (any, error)
 
-func newMapping(c connect.Config) (mapping, error) {
+func newMapping(t *connect.Task) (mapping, error) {
+	c := t.Config
 	calendar, err := jdbc.NewCalendar(c)
 	return mapping{behavior: behaviorOf(c), numerics: numericMapping(c), granularity: c.Text("timestamp.granularity"),
 		defaultScale: int(c.Int("numeric.default.scale")), hasDefaultScale: c.Text("numeric.default.scale") != "",
-		skipsOthers: c.Text("other.columns") == "skip", calendar: calendar}, err
+		skipsOthers: c.Text("other.columns") == "skip", calendar: calendar, losses: t.Losses}, err
 }
 
 func numericMapping(c connect.Config) string {
@@ -42,7 +45,7 @@ func numericMapping(c connect.Config) string {
 	return cmp.Or(c.Text("numeric.mapping"), "none")
 }
 
-func (m *mapping) typeOf(c Column) (connect.Schema, conversion) {
+func (m *mapping) typeOf(table string, c Column) (connect.Schema, conversion) {
 	switch c.Kind {
 	case Boolean:
 		return connect.Schema{Type: connect.TypeBoolean}, nil
@@ -67,9 +70,9 @@ func (m *mapping) typeOf(c Column) (connect.Schema, conversion) {
 	case Date:
 		return connect.Schema{Type: connect.TypeInt32, Name: connect.DateName, Version: 1}, m.days
 	case Time:
-		return m.timeType(c)
+		return m.timeType(table, c)
 	case Timestamp:
-		return m.timestampType(c)
+		return m.timestampType(table, c)
 	}
 	return connect.Schema{Type: connect.TypeString}, nil
 }
@@ -156,18 +159,69 @@ func (m *mapping) days(v any) (any, error) {
 	return int32(min(max(days, math.MinInt32), math.MaxInt32)), nil
 }
 
-func (m *mapping) timeType(c Column) (connect.Schema, conversion) {
-	calendar := m.calendarOf(c)
-	return connect.Schema{Type: connect.TypeInt32, Name: connect.TimeName, Version: 1}, func(v any) (any, error) {
-		t := calendar.Instant(v.(time.Time))
-		if t.UnixMilli() == jdbc.Day.Milliseconds() { // 24:00:00
-			return int32(t.UnixMilli()), nil
+// hasMicros reports whether a column of times gets one of Debezium's types with microseconds.
+func (m *mapping) hasMicros(c Column) bool { return m.granularity == "adaptive" && c.Scale > 3 }
+
+// inMillis returns a conversion that stops at a value with microseconds, unless they may be cut.
+func (m *mapping) inMillis(table string, c Column, convert func(time.Time) any) conversion {
+	loss := connect.Loss{Table: table, Column: c.Name, Cause: "its microseconds would be cut",
+		Remedy: "set timestamp.granularity=adaptive"}
+	if m.granularity == "connect_logical" {
+		loss.Consent = "timestamp.granularity=connect_logical"
+	}
+	isAccepted := false
+	return func(v any) (any, error) {
+		t := v.(time.Time)
+		if !isAccepted && t.Nanosecond()%int(time.Millisecond) != 0 {
+			if err := m.losses.Check(loss); err != nil {
+				return nil, err
+			}
+			isAccepted = true
 		}
-		return int32(jdbc.SinceMidnight(t).Milliseconds()), nil
+		return convert(t), nil
 	}
 }
 
-func (m *mapping) timestampType(c Column) (connect.Schema, conversion) {
+func (m *mapping) timeType(table string, c Column) (connect.Schema, conversion) {
+	calendar := m.calendarOf(c)
+	sinceMidnight := func(wall time.Time) time.Duration {
+		t := calendar.Instant(wall)
+		if t.UnixMicro() == jdbc.Day.Microseconds() { // 24:00:00
+			return jdbc.Day
+		}
+		return jdbc.SinceMidnight(t)
+	}
+	if m.hasMicros(c) {
+		return connect.Schema{Type: connect.TypeInt64, Name: cdc.MicroTimeName, Version: 1},
+			func(v any) (any, error) { return sinceMidnight(v.(time.Time)).Microseconds(), nil }
+	}
+	return connect.Schema{Type: connect.TypeInt32, Name: connect.TimeName, Version: 1},
+		m.inMillis(table, c, func(t time.Time) any { return int32(sinceMidnight(t).Milliseconds()) })
+}
+
+// microTimestampType keeps the numbers of infinite times, which Debezium has in every unit.
+func (m *mapping) microTimestampType(c Column) (connect.Schema, conversion) {
+	calendar := m.calendarOf(c)
+	schema := connect.Schema{Type: connect.TypeInt64, Name: cdc.MicroTimestampName, Version: 1}
+	if c.HasZone || calendar.Zone != nil {
+		schema.Parameters = map[string]string{cdc.UTCParameter: "true"}
+	}
+	return schema, func(v any) (any, error) {
+		t := instant(calendar, v.(time.Time))
+		switch {
+		case isInfinite(t):
+			return t.UnixMilli(), nil
+		case t.Unix() >= Infinity/1_000_000:
+			return nil, errors.New("the timestamp does not fit 64 bits: set timestamp.granularity=micros_string")
+		}
+		return t.UnixMicro(), nil
+	}
+}
+
+func (m *mapping) timestampType(table string, c Column) (connect.Schema, conversion) {
+	if m.hasMicros(c) {
+		return m.microTimestampType(c)
+	}
 	calendar := m.calendarOf(c)
 	at := func(v any) time.Time { return instant(calendar, v.(time.Time)) }
 	unit, layout := time.Microsecond, "2006-01-02T15:04:05.000000"
@@ -189,7 +243,8 @@ func (m *mapping) timestampType(c Column) (connect.Schema, conversion) {
 		zone := cmp.Or(m.calendar.Zone, time.UTC)
 		return connect.Schema{Type: connect.TypeString}, func(v any) (any, error) { return at(v).In(zone).Format(layout), nil }
 	}
-	return connect.Schema{Type: connect.TypeInt64, Name: connect.TimestampName, Version: 1}, func(v any) (any, error) { return at(v).UnixMilli(), nil }
+	return connect.Schema{Type: connect.TypeInt64, Name: connect.TimestampName, Version: 1},
+		m.inMillis(table, c, func(t time.Time) any { return instant(calendar, t).UnixMilli() })
 }
 
 func sinceEpoch(t time.Time, unit time.Duration) *big.Int {

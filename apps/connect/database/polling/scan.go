@@ -2,6 +2,7 @@ package polling
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -36,6 +37,9 @@ type scan struct {
 	at     position
 	isDone bool
 }
+
+// idleScan returns a scan without rows, which only stores a new offset.
+func idleScan(st *stream) *scan { return &scan{stream: st, layout: st.layout, isDone: true} }
 
 // resumeTie continues among the rows of one position. If the rows that were sent cannot be found
 // again, it returns false, and the scan sends all rows of that position.
@@ -111,12 +115,16 @@ func (s *scan) fill(ctx context.Context, rowsMax int) (b connect.Batch, err erro
 		for _, value := range s.row {
 			size += valueBytes + len(value)
 		}
-		s.addRow(&b)
+		if err := s.addRow(&b); err != nil && count == 0 {
+			return b, err
+		} else if err != nil { // the next batch fails, after the earlier rows are committed
+			break
+		}
 		if err := s.advance(ctx); err != nil {
 			return connect.Batch{}, err
 		}
 	}
-	if !s.layout.isBulk() && (count > 0 || s.stream.offset.Tie != nil) {
+	if s.rows != nil && !s.layout.isBulk() && (count > 0 || s.stream.offset.Tie != nil) {
 		s.stream.offset = s.layout.offsetOf(s.sent)
 		s.stream.isStored = false
 		if s.isTied {
@@ -127,10 +135,14 @@ func (s *scan) fill(ctx context.Context, rowsMax int) (b connect.Batch, err erro
 	return b, err
 }
 
-func (s *scan) addRow(b *connect.Batch) {
-	switch value, err := s.layout.value(s.db, s.row); {
+// addRow returns the error of a loss. Any other error makes the row a bad one.
+func (s *scan) addRow(b *connect.Batch) error {
+	value, err := s.layout.value(s.db, s.row)
+	switch loss, isLoss := errors.AsType[*connect.LossError](err); {
 	case err == nil:
 		b.Records = append(b.Records, connect.Record{Topic: s.stream.topic, Value: value})
+	case isLoss:
+		return loss
 	case s.layout.isBulk():
 		b.Skipped = append(b.Skipped, fmt.Errorf("a row of %s, %w", s.stream.Relation, err))
 	default:
@@ -139,4 +151,5 @@ func (s *scan) addRow(b *connect.Batch) {
 	s.sent = s.at
 	s.isTied = s.layout.order.ByContent || len(s.layout.key) > 0
 	s.tie.add(s.db, s.layout, s.row)
+	return nil
 }

@@ -14,6 +14,8 @@ import (
 // pauseMin keeps an interval of 0 from spinning.
 const pauseMin = 10 * time.Millisecond
 
+const delaySetting = "timestamp.delay.interval.ms"
+
 func settings() []connect.Setting {
 	return append([]connect.Setting{
 		{Name: "connection.url", IsRequired: true, Doc: "jdbc:postgresql://HOST:PORT/DATABASE, or with mysql or mariadb."},
@@ -40,16 +42,18 @@ func settings() []connect.Setting {
 		{Name: "timestamp.columns.mapping", Kind: connect.List, Doc: "REGEX:[COLUMN|COLUMN], for tables with different timestamp columns."},
 		{Name: "timestamp.initial", Kind: connect.Integer, Min: NegativeInfinity,
 			Doc: "The first poll reads the rows after this Unix time in milliseconds. -1 is the current time."},
-		{Name: "timestamp.delay.interval.ms", Kind: connect.Integer, Default: "0", Min: -1 << 40,
-			Doc: "How old a timestamp must be before its row is read. Set it above your longest transaction."},
+		{Name: delaySetting, Kind: connect.Integer, Default: "0", Min: -1 << 40,
+			Doc: "How old a timestamp must be before its row is read. It replaces the wait for hidden transactions."},
 		{Name: "validate.non.null", Kind: connect.Boolean, Default: "true", Doc: "Refuses tables whose incrementing or timestamp columns allow NULL."},
 		{Name: "poll.interval.ms", Kind: connect.Integer, Default: "5000", Doc: "The pause between two polls of a table."},
 		{Name: "table.poll.interval.ms", Kind: connect.Integer, Default: "60000", Doc: "How often the source looks for new tables."},
 		{Name: "batch.max.rows", Kind: connect.Integer, Default: "1000", Doc: "The usual number of rows in a batch."},
 		{Name: "db.timezone", Default: "UTC", Doc: "The time zone of timestamps and times that have none."},
 		jdbc.CalendarSetting(),
-		{Name: "timestamp.granularity", Default: "connect_logical", Doc: "The form of timestamps in records. connect_logical has milliseconds.",
-			Choices: strings.Fields("connect_logical micros_long micros_string micros_iso_datetime_string nanos_long nanos_string nanos_iso_datetime_string")},
+		{Name: "timestamp.granularity", Default: "adaptive",
+			Doc: "The form of timestamps. connect_logical has milliseconds, and adaptive also has microseconds.",
+			Choices: strings.Fields(`adaptive connect_logical micros_long micros_string micros_iso_datetime_string
+				nanos_long nanos_string nanos_iso_datetime_string`)},
 		{Name: "numeric.mapping", Choices: []string{"none", "precision_only", "best_fit", "best_fit_eager_double"},
 			Doc: "Which numeric columns become integers or doubles instead of decimals."},
 		{Name: "numeric.precision.mapping", Kind: connect.Boolean, Doc: "An older name for numeric.mapping=precision_only."},
@@ -77,7 +81,8 @@ type options struct {
 	batchRows                     int
 }
 
-func newOptions(c connect.Config) (*options, error) {
+func newOptions(t *connect.Task) (*options, error) {
+	c := t.Config
 	o := &options{
 		query:        strings.Trim(cmp.Or(c.Text("query.masked"), c.Text("query")), "; \t\r\n"),
 		suffix:       strings.TrimSpace(c.Text("query.suffix")),
@@ -85,7 +90,7 @@ func newOptions(c connect.Config) (*options, error) {
 		usesTime:     strings.HasPrefix(c.Text("mode"), "timestamp"),
 		usesCounter:  strings.HasSuffix(c.Text("mode"), "incrementing"),
 		refusesNull:  c.Bool("validate.non.null"),
-		delay:        c.Duration("timestamp.delay.interval.ms"),
+		delay:        c.Duration(delaySetting),
 		interval:     max(c.Duration("poll.interval.ms"), pauseMin),
 		listInterval: max(c.Duration("table.poll.interval.ms"), pauseMin),
 		batchRows:    int(max(c.Int("batch.max.rows"), 1)),
@@ -93,18 +98,30 @@ func newOptions(c connect.Config) (*options, error) {
 	o.setInitial(c)
 	errs := make([]error, 4)
 	o.filter, errs[0] = newFilter(c)
-	o.mapping, errs[1] = newMapping(c)
+	o.mapping, errs[1] = newMapping(t)
 	o.times, errs[2] = newColumnChoice(c, "timestamp.column.name", "timestamp.columns.mapping")
 	o.counter, errs[3] = newColumnChoice(c, "incrementing.column.name", "incrementing.column.mapping")
 	return o, errors.Join(append(errs, o.checkTogether(c))...)
 }
 
+func (o *options) isBulk() bool { return !o.usesTime && !o.usesCounter }
+
+// lossName returns the name of a relation for accept.loss. A query has its topic's.
+func (o *options) lossName(r Relation) string {
+	if r.Query != "" {
+		return cmp.Or(o.prefix, "query")
+	}
+	return r.Table.String()
+}
+
+// setInitial leaves out no row by a default. Java's default for the counter only decides about the
+// rows that have exactly the initial timestamp.
 func (o *options) setInitial(c connect.Config) {
-	if c.Text("incrementing.initial") != "" {
+	if c.Text("incrementing.initial") != "" && (o.usesTime || c.Has("incrementing.initial")) {
 		o.initial.Counter = new(c.Int("incrementing.initial"))
 	}
 	switch {
-	case behaviorOf(c).readsInitialMillis:
+	case c.Text("timestamp.initial.ms") != "":
 		o.initial.Millis = new(c.Int("timestamp.initial.ms"))
 	case c.Int("timestamp.initial") == -1:
 		o.startsNow = o.usesTime

@@ -31,6 +31,12 @@ type source struct {
 	missing string
 	// scan is nil between two polls.
 	scan *scan
+
+	// horizon is from the listing of open transactions at listedAt.
+	horizon  horizon
+	listedAt time.Time
+	// awaited is the session that the status names, or empty.
+	awaited string
 }
 
 // stream is a relation with its progress.
@@ -44,6 +50,13 @@ type stream struct {
 	// layout is nil before the first poll.
 	layout *layout
 	due    time.Time
+	// pause is the time from the end of the current attempt to the next.
+	pause time.Duration
+	// mark is nil unless a poll waits for open transactions.
+	mark *mark
+	// readBefore is the worker's time of the last mark, or part of one, that was read.
+	readBefore time.Time
+	nullsDue   time.Time
 }
 
 // newOffsets returns the offset once after each change.
@@ -57,7 +70,7 @@ func (st *stream) newOffsets() ([]connect.Offset, error) {
 }
 
 func (all dialects) open(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {
-	o, err := newOptions(t.Config)
+	o, err := newOptions(&t.Task)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +105,7 @@ func (s *source) Poll(ctx context.Context) (connect.Batch, error) {
 			return b, fmt.Errorf("reading %s: %w", s.scan.stream.Relation, err)
 		}
 		if s.scan.isDone {
-			s.scan.stream.due = time.Now().Add(s.options.interval)
+			s.scan.stream.due = time.Now().Add(s.scan.stream.pause)
 			s.scan = nil
 		}
 		if len(b.Records)+len(b.Offsets)+len(b.Skipped) > 0 {
@@ -117,9 +130,10 @@ func (s *source) startNext() error {
 	if next == nil {
 		return s.listTables()
 	}
-	err := s.startScan(next)
+	err := s.startPoll(next)
 	if errors.Is(err, ErrNoTable) && next.Table.Schema != "" { // it was dropped after the listing
 		next.due = time.Now().Add(s.options.interval)
+		next.mark = nil
 		return s.db.End(s.ctx)
 	}
 	if err != nil {
@@ -181,21 +195,51 @@ func (s *source) newStream(r Relation) (st *stream, err error) {
 	return st, err
 }
 
-func (s *source) startScan(st *stream) error {
+// startPoll starts a scan, which is idle while no row can be read.
+func (s *source) startPoll(st *stream) error {
+	st.pause = s.options.interval
+	if s.options.isBulk() {
+		return s.startScan(st, nil)
+	}
+	if st.mark == nil {
+		if err := s.setMark(st); err != nil {
+			return err
+		}
+	}
+	if st.mark != nil {
+		m, err := s.settle(st)
+		if err != nil {
+			return err
+		}
+		if m != nil {
+			st.readBefore = m.at
+			return s.startScan(st, m)
+		}
+	}
+	s.scan = idleScan(st)
+	return nil
+}
+
+// startScan selects the unsent rows up to a mark, which is nil in bulk mode.
+func (s *source) startScan(st *stream, m *mark) error {
 	o := s.options
-	now, err := s.db.Begin(s.ctx)
-	if err != nil {
+	if _, err := s.db.Begin(s.ctx); err != nil {
 		return err
 	}
 	if err := s.updateLayout(st); err != nil {
 		return err
 	}
-	if o.startsNow && st.offset.Millis == nil { // a restart must not choose a later time
-		st.offset = st.layout.startAt(now)
-		st.isStored = false
-	}
 	l := st.layout
-	s.scan = &scan{db: s.db, stream: st, layout: l, sent: l.positionOf(st.offset, o.initial), mayBeCut: o.suffix != ""}
+	sent := l.positionOf(st.offset, o.initial)
+	below, isAhead, err := s.boundOf(l, m, sent)
+	if err != nil {
+		return err
+	}
+	if !isAhead { // a scan without rows would end the offset's tie
+		s.scan = idleScan(st)
+		return s.db.End(s.ctx)
+	}
+	s.scan = &scan{db: s.db, stream: st, layout: l, sent: sent, mayBeCut: o.suffix != ""}
 	if st.offset.Tie != nil && !l.isBulk() {
 		isExact, err := s.scan.resumeTie(s.ctx, *st.offset.Tie)
 		if err != nil {
@@ -207,13 +251,7 @@ func (s *source) startScan(st *stream) error {
 	}
 	selection := s.scan.unsent()
 	selection.Suffix = o.suffix
-	if o.usesTime {
-		bound, err := s.settledBound(l, now)
-		if err != nil {
-			return err
-		}
-		selection.Below = []any{bound}
-	}
+	selection.Below = below
 	s.scan.rows = s.db.Select(s.ctx, selection)
 	return s.scan.advance(s.ctx)
 }
@@ -225,9 +263,5 @@ func (s *source) updateLayout(st *stream) error {
 		return err
 	}
 	st.layout, err = s.options.newLayout(st.Relation, columns)
-	if err == nil && len(st.layout.skipped) > 0 {
-		s.task.Log.Warn("columns without a Connect type are left out: set other.columns=text to include them",
-			"topic", st.topic, "columns", st.layout.skipped)
-	}
 	return err
 }

@@ -15,7 +15,7 @@ func (all dialects) withTopics(classes []connect.JavaClass) []connect.JavaClass 
 }
 
 func (all dialects) listTopics(ctx context.Context, t *connect.Task) (topics []string, err error) {
-	o, err := newOptions(t.Config)
+	o, err := newOptions(t)
 	if err != nil {
 		return nil, err
 	}

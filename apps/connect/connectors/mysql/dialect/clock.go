@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -20,6 +21,8 @@ type clock struct {
 	hasInstants bool
 	// isDateTimeLocal is set if a DATETIME is assumed to follow the session's clock.
 	isDateTimeLocal bool
+	// isInOtherZone is set if the session's clock is not in db.timezone.
+	isInOtherZone bool
 }
 
 // chooseZone prefers a session in UTC, where no hour occurs twice. With the server's zone it does
@@ -33,10 +36,9 @@ func (db *database) chooseZone(ctx context.Context, c connect.Config, server *my
 			}
 		}
 		calendar, _ := jdbc.NewCalendar(c) // the source reports an unknown zone
-		if calendar.Zone == nil || mayDependOnZone(c) {
-			return nil
-		}
-		if isSame, err := db.isInZone(ctx, calendar.Zone); !isSame {
+		isSame, err := db.isInZone(ctx, cmp.Or(calendar.Zone, time.UTC))
+		db.isInOtherZone = !isSame
+		if !isSame || calendar.Zone == nil || mayDependOnZone(c) {
 			return err
 		}
 	}

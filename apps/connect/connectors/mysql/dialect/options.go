@@ -24,6 +24,8 @@ type options struct {
 	yearIsDate       bool
 	zeroDate         polling.ZeroDate
 	isQueryMasked    bool
+	// asksForBooleans is set if the URL itself turns any number of a TINYINT(1) into a boolean.
+	asksForBooleans bool
 }
 
 func newOptions(c connect.Config, server *mysql.Server) (o options, err error) {
@@ -37,15 +39,12 @@ func newOptions(c connect.Config, server *mysql.Server) (o options, err error) {
 	o.isMariaDBDriver = o.hasDriverTypes && strings.Contains(scheme, "mariadb")
 	hasBooleans := isOn(server, "transformedBitIsBoolean", o.isMariaDBDriver)
 	o.tinyIntIsBoolean = hasBooleans && isOn(server, "tinyInt1isBit", true)
+	o.asksForBooleans = isOn(server, "transformedBitIsBoolean", false) || isOn(server, "tinyInt1isBit", false)
 	o.bitIsBoolean = !o.hasDriverTypes || (hasBooleans && o.isMariaDBDriver)
 	o.yearIsDate = isOn(server, "yearIsDateType", o.hasDriverTypes)
 	o.chooseCatalog(c, server)
 	switch strings.ReplaceAll(strings.ToLower(server.Property("zeroDateTimeBehavior")), "_", "") {
-	case "":
-		if o.isMariaDBDriver {
-			o.zeroDate = polling.ZeroIsNull
-		}
-	case "exception":
+	case "", "exception":
 	case "converttonull":
 		o.zeroDate = polling.ZeroIsNull
 	case "round":

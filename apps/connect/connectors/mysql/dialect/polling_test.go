@@ -28,6 +28,17 @@ func TestPolling(t *testing.T) {
 		t.Run(product, func(t *testing.T) {
 			t.Parallel()
 			server := start(t, "--loose-max-execution-time=777000", "--loose-max-statement-time=777")
+			newFixture := func(t *testing.T, name string) *fixture {
+				f := &fixture{db: server.CreateDatabase(t, name), isMariaDB: server.IsMariaDB,
+					url: "connection.url=jdbc:mysql://" + server.Address() + "/" + name + "?"}
+				f.Fixture = pollingtest.New(t, polling.Connector(Dialect()), "connection.url="+server.JDBCURL(name),
+					"connection.user=root", "catalog.pattern="+name, "topic.prefix=db.", "poll.interval.ms=50")
+				f.db.Run("SET sql_mode = ''")
+				return f
+			}
+			// These two would make the polls of all other tests wait or fail.
+			t.Run("slow", func(t *testing.T) { testSlowTransactions(newFixture(t, "slow"), server.Connect(t, "slow")) })
+			t.Run("hidden", func(t *testing.T) { testHiddenTransactions(newFixture(t, "hidden")) })
 			for name, test := range map[string]func(*fixture){
 				"types": testTypes, "modes": testModes, "ties": testCrashesWithinTies, "java": testJavaOffsets,
 				"zones": testTimeZoneAppliesToBothBounds, "seconds": testCurrentSecondWaits,
@@ -38,12 +49,7 @@ func TestPolling(t *testing.T) {
 			} {
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()
-					f := &fixture{db: server.CreateDatabase(t, name), isMariaDB: server.IsMariaDB,
-						url: "connection.url=jdbc:mysql://" + server.Address() + "/" + name + "?"}
-					f.Fixture = pollingtest.New(t, polling.Connector(Dialect()), "connection.url="+server.JDBCURL(name),
-						"connection.user=root", "catalog.pattern="+name, "topic.prefix=db.", "poll.interval.ms=50")
-					f.db.Run("SET sql_mode = ''")
-					test(f)
+					test(newFixture(t, name))
 				})
 			}
 		})
@@ -76,7 +82,7 @@ func testModes(f *fixture) {
 	f.WantIDs("-5 1 2", confluent, "mode=bulk")
 	f.WantIDs("2", confluent, "mode=bulk", "query.suffix=WHERE t.id > 1")
 	f.WantIDs("2 1 -5", confluent, "mode=bulk", "query=SELECT id FROM t ORDER BY id DESC;")
-	f.WantIDs("1 2", confluent, "mode=incrementing")
+	f.WantIDs("-5 1 2", confluent, "mode=incrementing")
 	clear(f.Offsets)
 	f.WantIDs("-5", own, byBoth, timeColumn, "batch.max.rows=1")
 	f.WantIDs("2 1", own, byBoth, timeColumn)
@@ -143,6 +149,7 @@ func testRowsAreStreamed(f *fixture) {
 }
 
 func testJavaOffsets(f *fixture) {
+	f.Settings = append(f.Settings, "timestamp.granularity=connect_logical")
 	f.create("id serial PRIMARY KEY, at timestamp(6) NOT NULL DEFAULT '1970-01-01 00:00:01.234567'",
 		"VALUES (), (), ()")
 	const offset = `[{"partition":%s,"offset":{"incrementing":%d,"timestamp":1234,"timestamp_nanos":234567000}}]`
@@ -182,6 +189,10 @@ func testTimeZoneAppliesToBothBounds(f *fixture) {
 			"VALUES (1, NOW() - INTERVAL 30 SECOND), (2, NOW() - INTERVAL 20 SECOND), (3, NOW() - INTERVAL 5 SECOND)")
 		settings := append(strings.Fields(c.setting), byTime, timeColumn, "timestamp.delay.interval.ms=10000",
 			f.clockAt(c.server, now))
+		if c.hoursOff != 0 {
+			f.WantStop("zones.t.at: its times would be shifted", c.class, settings...)
+			settings = append(settings, "accept.loss=zones.t.at")
+		}
 		b := f.WantIDs("1", c.class, append(settings, "batch.max.rows=1")...)
 		f.Equal(f.Column(b, "at")[0], fmt.Sprint((now-30+3600*c.hoursOff)*1000))
 		f.WantIDs("2", c.class, settings...)
@@ -209,7 +220,7 @@ func testEndOfDaylightSaving(f *fixture) {
 		poll := func(want string, minutes int, more ...string) {
 			f.Helper()
 			now := f.clockAt("Berlin", float64(change+minutes*minute))
-			f.WantIDs(want, c[0], slices.Concat(c[3:], more, []string{byTime, timeColumn, now})...)
+			f.WantIDs(want, c[0], slices.Concat(c[3:], more, []string{byTime, timeColumn, now, "accept.loss=.*"})...)
 			if f.Failed() {
 				f.FailNow()
 			}
@@ -235,6 +246,7 @@ func testCurrentSecondWaits(f *fixture) {
 	f.db.Run("INSERT INTO t VALUES (2, FROM_UNIXTIME(100))")
 	f.WantIDs("2 3", own, byTime, timeColumn, after)
 	clear(f.Offsets)
+	f.Settings = append(f.Settings, "db.timezone=Asia/Seoul")
 	f.WantIDs("", confluent, byTime, timeColumn, during, "timestamp.initial=-1")
 	f.WantIDs("2 3", confluent, byTime, timeColumn, after, "timestamp.initial=-1")
 }
@@ -246,7 +258,7 @@ func testZeroTimestamps(f *fixture) {
 			f.WantIDs(id, own, byBoth, timeColumn, "batch.max.rows=1", f.url+"zeroDateTimeBehavior=CONVERT_TO_NULL")
 		}
 		clear(f.Offsets)
-		f.WantIDs("1", confluent, byBoth, timeColumn, "db.timezone=-05:00")
+		f.WantIDs("1", confluent, byBoth, timeColumn, "db.timezone=-05:00", "timestamp.initial=0", "accept.loss=.*")
 	}
 }
 
@@ -287,7 +299,7 @@ func testCatalogs(f *fixture) {
 		f.Equal(c[1]+": "+strings.Join(topics, " "), c[1]+": "+c[2])
 	}
 	f.WantIDs("3", own, "mode=incrementing", "incrementing.column.name=id", "table.types=VIEW",
-		"connection.user=lister")
+		"connection.user=lister", "timestamp.delay.interval.ms=1")
 }
 
 func testRefusals(f *fixture) {
@@ -357,4 +369,64 @@ func testConformance(f *fixture) {
 			f.db.Run("INSERT INTO t VALUES " + strings.Join(rows, ", "))
 		},
 	})
+}
+
+func testSlowTransactions(f *fixture, slow *servers.MySQLConn) {
+	const insert = "INSERT INTO t VALUES ()"
+	const columns = "id serial PRIMARY KEY, at timestamp(6) NOT NULL DEFAULT NOW(6)"
+	for _, c := range []struct{ mode, begin, end, want string }{
+		{"mode=incrementing", "BEGIN;" + insert, "COMMIT", "1 2"},
+		{"mode=incrementing", "BEGIN;" + insert, "ROLLBACK", "2"},
+		{byBoth, "BEGIN;" + insert, "COMMIT", "1 2"},
+		{byTime, "XA START 'x';" + insert + ";XA END 'x';XA PREPARE 'x'", "XA COMMIT 'x'", "1 2"},
+	} {
+		f.create(columns, "SELECT * FROM (SELECT 1, NOW()) none WHERE FALSE")
+		slow.Run(strings.Split(c.begin, ";")...)
+		f.db.Run(insert, "DO SLEEP(1)") // the rows of the current second are not read
+		f.WantWait(c.want, func() { slow.Run(c.end) }, own, c.mode, timeColumn)
+	}
+
+	// A statement has its time before it has a transaction.
+	f.create(columns, "SELECT * FROM (SELECT 1, NOW()) none WHERE FALSE")
+	f.db.Run("DO GET_LOCK('x', 0)")
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		slow.Run("INSERT INTO t (id) VALUES (GET_LOCK('x', 60))")
+	}()
+	f.db.Run("DO SLEEP(1)", "INSERT INTO t (id) VALUES (2)", "DO SLEEP(1)")
+	f.WantWait("1 2", func() { f.db.Run("DO RELEASE_LOCK('x')") }, own, byTime, timeColumn)
+	<-done
+
+	clear(f.Offsets)
+	slow.Run("BEGIN", "DO (SELECT count(*) FROM t)")
+	f.WantIDs("1 2", own, byTime, timeColumn)
+	slow.Run("COMMIT")
+}
+
+func testHiddenTransactions(f *fixture) {
+	f.create("id serial", "VALUES (1)")
+	f.db.Run("CREATE USER reader", "GRANT SELECT ON t TO reader")
+	f.Settings = append(f.Settings, "connection.user=reader", "mode=incrementing")
+	check := func(settings ...string) string {
+		task := f.Task(own, settings...)
+		return fmt.Sprint(f.Connector.Check(f.Context(), &task))
+	}
+	const grant = "GRANT PROCESS ON *.* TO `reader`@`%`"
+	if got := check(); !strings.Contains(got, grant+", or set timestamp.delay.interval.ms") {
+		f.Errorf("got %s", got)
+	}
+	f.WantStop(grant, own)
+	f.Equal(check("mode=bulk")+check("timestamp.delay.interval.ms=0"), "<nil><nil>")
+	began := time.Now()
+	f.WantIDs("1", own, "timestamp.delay.interval.ms=700")
+	if waited := time.Since(began); waited < 700*time.Millisecond {
+		f.Errorf("an ID was read after %v", waited)
+	}
+	f.db.Run(grant)
+	f.Equal(check(), "<nil>")
+	clear(f.Offsets)
+	f.db.Run("SET GLOBAL read_only = 1")
+	f.WantStop("a replica does not show", own)
+	f.db.Run("SET GLOBAL read_only = 0")
 }

@@ -27,6 +27,8 @@ func selectSQL(s polling.Selection, columns []mysql.Column, isByWall bool) (sql 
 		return s.From.Query + "\n" + s.Suffix, nil
 	case len(terms) == 0:
 		return "SELECT * FROM " + tableSQL(s.From.Table) + " " + s.Suffix, nil
+	case s.IsNull:
+		return fmt.Sprint(selectAll(s.From), " WHERE ", terms[0].sql, " IS NULL LIMIT ", s.Limit), nil
 	}
 	conditions := []string{terms[0].sql + " IS NOT NULL"}
 	if isByWall {
@@ -41,9 +43,13 @@ func selectSQL(s polling.Selection, columns []mysql.Column, isByWall bool) (sql 
 	for i, value := range s.Equal {
 		conditions = append(conditions, args.compare(terms[i], "=", value))
 	}
+	direction := " ASC"
+	if s.IsDescending {
+		direction = " DESC"
+	}
 	var order []string
 	for _, t := range terms {
-		order = append(order, t.sql+" ASC")
+		order = append(order, t.sql+direction)
 	}
 	sql = selectAll(s.From) + " WHERE " + strings.Join(conditions, " AND ") + " ORDER BY " + strings.Join(order, ", ")
 	if s.Limit > 0 {

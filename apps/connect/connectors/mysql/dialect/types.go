@@ -2,7 +2,6 @@ package dialect
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/hex"
 	"errors"
 	"math"
@@ -29,13 +28,17 @@ func (db *database) columnOf(f *mysql.Column) polling.Column {
 		if !f.IsUnsigned {
 			c.Precision = max(c.Precision-1, 1)
 		}
+	case polling.Time:
+		c.Scale = f.Decimals
 	case polling.Timestamp:
+		c.Scale = f.Decimals
 		c.Tick = time.Second // that of NOW(), whatever the column can hold
 		c.IsSessionTime = db.isDateTimeLocal
 		if f.Type == protocol.MYSQL_TYPE_TIMESTAMP {
 			c.HasZone = db.hasInstants
 			c.IsSessionTime = !db.hasInstants
 		}
+		c.IsShifted = c.IsSessionTime && db.isInOtherZone
 	}
 	return c
 }
@@ -104,6 +107,9 @@ func (db *database) Decode(c *polling.Column, raw []byte) (any, error) {
 	switch c.Kind {
 	case polling.Boolean:
 		n, err := decodeInteger(f, raw)
+		if n != 0 && n != 1 && !db.asksForBooleans {
+			return nil, errors.New("the number is no boolean: add tinyInt1isBit=false to connection.url")
+		}
 		return n != 0, err
 	case polling.Int8, polling.Int16, polling.Int32, polling.Int64:
 		n, err := decodeInteger(f, raw)
@@ -147,8 +153,11 @@ func decodeInteger(f *mysql.Column, raw []byte) (int64, error) {
 
 func decodeTime(f *mysql.Column, raw []byte) (time.Time, error) {
 	switch f.Form() {
-	case mysql.FormInt: // Connector/J reads the YEAR 0 as 2000
-		return time.Date(cmp.Or(int(f.Int(raw)), 2000), time.January, 1, 0, 0, 0, 0, time.UTC), nil
+	case mysql.FormInt:
+		if f.Int(raw) == 0 {
+			return time.Time{}, errors.New("the year 0 is no date: add yearIsDateType=false to connection.url")
+		}
+		return time.Date(int(f.Int(raw)), time.January, 1, 0, 0, 0, 0, time.UTC), nil
 	case mysql.FormDuration:
 		if d := mysql.Duration(raw); d >= 0 && d <= jdbc.Day {
 			return time.Unix(0, int64(d)).UTC(), nil

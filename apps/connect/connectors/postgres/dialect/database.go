@@ -17,6 +17,10 @@ import (
 // sessionSQL keeps a query from writing, and turns a long wait for a lock into a visible error.
 const sessionSQL = "SET default_transaction_read_only = on; SET lock_timeout = '1min'; SET jit = off"
 
+// beginSQL marks the transaction, so that other tasks do not wait for a long poll.
+const beginSQL = `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT now(),
+	set_config('application_name', left(current_setting('application_name'), 50) || '` + readOnlySuffix + `', true)`
+
 type database struct{ conn *pgconn.PgConn }
 
 // Dialect returns that of PostgreSQL.
@@ -51,7 +55,7 @@ func (*database) CheckUnlisted(context.Context, string) error { return nil }
 func (*database) Text(_ *polling.Column, raw []byte) string { return string(raw) }
 
 func (db *database) Begin(ctx context.Context) (time.Time, error) {
-	results, err := db.conn.Exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT now()").ReadAll()
+	results, err := db.conn.Exec(ctx, beginSQL).ReadAll()
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -3,9 +3,11 @@
 package dialect
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
@@ -19,11 +21,15 @@ func testTypes(f *fixture) {
 	for _, c := range [][4]string{
 		{confluent, "", "1::int2, 2, 3::int8, 0.1::real, '-1234.5'::money, true, 1::bit",
 			"int16 1;int32 2;int64 3;float32 0.1;float64 -1234.5;boolean true;boolean true"},
-		{confluent, "", `'ok'::mood, '{}'::jsonb, ''::bytea, NULL::uuid, ARRAY[1], '1 day'::interval`, `string "ok";string "{}";bytes "";string null`},
+		{confluent, "other.columns=skip", `'ok'::mood, '{}'::jsonb, ''::bytea, NULL::uuid, ARRAY[1], '1 day'::interval`, `string "ok";string "{}";bytes "";string null`},
 		{own, "", "ARRAY[1], '1 day'::interval, B'101', '0001-01-01'::date", `string "{1}";string "P1D";string "101";int32Date -719162`},
-		{confluent, "", "'0001-01-01'::date, '24:00'::time, '01:00+02'::timetz, " + at,
+		{confluent, "timestamp.granularity=connect_logical", "'0001-01-01'::date, '24:00'::time, '01:00+02'::timetz, " + at,
 			"int32Date -719164;int32Time 86400000;int32Time 82800000;int64Timestamp 1234"},
-		{own, "", "'infinity'::timestamptz, '0001-12-31 BC'::date, 1.50", `int64Timestamp 9223372036825200000;int32Date -719163;string "1.50"`},
+		{own, "", "'infinity'::timestamptz, '0001-12-31 BC'::date, 1.50",
+			`int64MicroTimestamp 9223372036825200000;int32Date -719163;string "1.50"`},
+		{own, "", at + ", " + at + "(3), '00:00:01.000002'::time, '24:00'::time, '00:00:01'::time(0)",
+			"int64MicroTimestamp 1234567;int64Timestamp 1235;int64MicroTime 1000002;" +
+				"int64MicroTime 86400000000;int32Time 1000"},
 		{confluent, "", "1.5::price, 0::numeric", `bytesDecimal(6,2) "AJY=";bytesDecimal(0,127) "AA=="`},
 		{aiven, "", "1.5::price, 1::numeric", `bytesDecimal(,2) "AJY=";bytesDecimal(,0) "AQ=="`},
 		{confluent, "numeric.mapping=best_fit", "1.5::price, 1::numeric(2), 1::numeric(10), 0::numeric(19,1)",
@@ -38,8 +44,8 @@ func testTypes(f *fixture) {
 		var got []string
 		for _, field := range b.Records[0].Value.Schema.Fields {
 			s := field.Schema
-			name := s.Type.String() + strings.TrimPrefix(s.Name, "org.apache.kafka.connect.data.")
-			if s.Parameters != nil {
+			name := s.Type.String() + s.Name[strings.LastIndexByte(s.Name, '.')+1:]
+			if s.Name == connect.DecimalName {
 				name += "(" + s.Parameters["connect.decimal.precision"] + "," + s.Parameters["scale"] + ")"
 			}
 			got = append(got, name+" "+f.Column(b, field.Name)[0])
@@ -56,7 +62,9 @@ func testModes(f *fixture) {
 		INSERT INTO t VALUES (-5, '-infinity'), (1, '2020-01-02'), (2, '2020-01-01')`)
 	f.WantIDs("-5 1 2", confluent, "mode=bulk")
 	f.WantIDs("2", confluent, "mode=bulk", "query.suffix=WHERE t.id > 1")
-	f.WantIDs("1 2", confluent, "mode=incrementing")
+	f.WantIDs("-5 1 2", confluent, "mode=incrementing")
+	clear(f.Offsets)
+	f.WantIDs("1 2", confluent, "mode=incrementing", "incrementing.initial=-1")
 	clear(f.Offsets)
 	f.WantIDs("-5 1", own, "mode=incrementing", "batch.max.rows=2")
 	f.WantIDs("2", own, "mode=incrementing")
@@ -118,12 +126,13 @@ func testChangedTies(f *fixture) {
 }
 
 func testJavaOffsets(f *fixture) {
+	f.Settings = append(f.Settings, "timestamp.granularity=connect_logical")
 	f.exec(`CREATE TABLE t (id serial PRIMARY KEY, at timestamp NOT NULL);
 		INSERT INTO t (at) SELECT '1970-01-01 00:00:01.234567' FROM generate_series(1, 3)`)
 	const offset = `[{"partition":%s,"offset":{"incrementing":%d,"timestamp":1234,"timestamp_nanos":234567000}}]`
 	const usual = `{"protocol":"1","table":"java.t"}`
 	f.Equal(f.JSON(f.Batch(confluent, byBoth, timeColumn).Offsets), fmt.Sprintf(offset, usual, 3))
-	for partition, query := range map[string]string{usual: "", `{"protocol":"1","table":"postgres.java.t"}`: "", `{"table":"t"}`: "",
+	for partition, query := range map[string]string{usual: "", `{"protocol":"1","table":"java.java.t"}`: "", `{"table":"t"}`: "",
 		`{"query":"query"}`: "TABLE t"} {
 		clear(f.Offsets)
 		f.Commit(fmt.Sprintf(offset, partition, 1))
@@ -141,7 +150,7 @@ func testJavaOffsets(f *fixture) {
 func testTimeZones(f *fixture) {
 	f.exec(`CREATE TABLE t (id serial, at timestamp NOT NULL, zoned timestamptz DEFAULT 'epoch');
 		INSERT INTO t (at) VALUES ('1970-01-01 01:00:01'), ('2024-03-31 02:30'), ('2024-03-31 03:10'), (now() AT TIME ZONE 'Europe/Berlin')`)
-	settings := []string{byTime, timeColumn, "db.timezone=Europe/Berlin", "batch.max.rows=1"}
+	settings := []string{byTime, timeColumn, "db.timezone=Europe/Berlin", "batch.max.rows=1", "accept.loss=zones.t"}
 	b := f.WantIDs("1", confluent, settings...)
 	f.Equal(fmt.Sprint(f.Column(b, "at"), f.Column(b, "zoned")), "[1000] [0]")
 	for _, id := range []string{"2", "3", "4"} {
@@ -150,13 +159,13 @@ func testTimeZones(f *fixture) {
 }
 
 func testStartAndDelay(f *fixture) {
-	f.exec(`CREATE TABLE t (id serial, at timestamptz NOT NULL);
+	f.exec(`CREATE TABLE t (id serial, at timestamptz(3) NOT NULL);
 		INSERT INTO t (at) VALUES (to_timestamp(1)), (to_timestamp(2)), (now() - interval '1 min'), (now() + interval '1 day')`)
 	f.WantIDs("2", aiven, byTime, timeColumn, "timestamp.initial.ms=1000", "timestamp.delay.interval.ms=1h")
 	f.WantIDs("3", aiven, byTime, timeColumn)
 	clear(f.Offsets)
 	f.WantIDs("", confluent, byTime, timeColumn, "timestamp.initial=-1")
-	f.exec("INSERT INTO t (at) VALUES (now())")
+	f.exec("INSERT INTO t (at) VALUES (now() + interval '2 ms')")
 	f.WantIDs("5", confluent, byTime, timeColumn, "timestamp.initial=-1")
 }
 
@@ -226,11 +235,85 @@ func testWorker(f *fixture) {
 }
 
 func testConformance(f *fixture) {
+	const micros = "timestamp.granularity=adaptive"
 	f.exec("CREATE TABLE t (item text, at timestamptz NOT NULL DEFAULT now())")
 	connecttest.TestSource(f.T, connecttest.Source{
 		Connector: f.Connector,
-		Settings:  func(string) []string { return append(f.Settings, byTime, timeColumn) },
+		Settings:  func(string) []string { return append(f.Settings, byTime, timeColumn, micros) },
 		Topic:     "db.t",
 		Add:       func(_ string, items []string) { f.exec("INSERT INTO t SELECT unnest($1::text[])", items) },
 	})
+}
+
+// testSlowTransactions polls as a user who sees neither the start nor the statements of a writer.
+func testSlowTransactions(f *fixture) {
+	f.exec(`CREATE TABLE t (id serial PRIMARY KEY, at timestamptz NOT NULL DEFAULT now());
+		CREATE USER poller; GRANT USAGE ON SCHEMA slow TO poller; GRANT SELECT ON t TO poller`)
+	const insert = "INSERT INTO slow.t DEFAULT VALUES"
+	url := strings.Replace(f.Settings[0], "postgres@", "poller@", 1)
+	slow := f.connect()
+	run := func(sql string) func() {
+		return func() {
+			_, err := slow.Exec(f.Context(), sql)
+			f.Must(err)
+		}
+	}
+	for _, c := range []struct{ mode, begin, end, want string }{
+		{"mode=incrementing", insert, "COMMIT", "1 2"},
+		{"mode=incrementing", "SELECT nextval('slow.t_id_seq')", "INSERT INTO slow.t VALUES (1); COMMIT", "1 2"},
+		{"mode=incrementing", insert, "ROLLBACK", "2"},
+		{byBoth, insert, "COMMIT", "1 2"},
+		{byBoth, insert + "; PREPARE TRANSACTION 'x'", "COMMIT PREPARED 'x'", "1 2"},
+		{byTime, "SELECT 1", insert + "; COMMIT", "2 1"},
+	} {
+		clear(f.Offsets)
+		f.exec("TRUNCATE t RESTART IDENTITY")
+		run("BEGIN; " + c.begin)()
+		f.exec(insert)
+		f.WantWait(c.want, run(c.end), own, url, c.mode, timeColumn)
+	}
+
+	// An ID or a delay makes a reader harmless, and a known start frees the earlier rows.
+	run("BEGIN; TABLE slow.t")()
+	f.exec(insert)
+	for settings, want := range map[[2]string]string{{url, "mode=incrementing"}: "1 2 3",
+		{url, "timestamp.delay.interval.ms=1"}: "2 1 3", {f.Settings[0], byTime}: "2 1"} {
+		clear(f.Offsets)
+		f.WantIDs(want, own, byTime, timeColumn, settings[0], settings[1])
+	}
+	run("COMMIT")()
+}
+
+// testTieOutlastsAWait restarts within a tie, beside a transaction that is older than its rows.
+func testTieOutlastsAWait(f *fixture) {
+	f.exec(tiedRows + "; UPDATE t SET at = at + (now() - to_timestamp(1)) WHERE n = 0; DELETE FROM t WHERE n > 0")
+	sent := len(f.Batch(own, byTime, timeColumn).Records)
+	slow := f.connect()
+	f.exec("UPDATE t SET at = at + interval '2 s'")
+	offsets := f.Offsets[`{"protocol":"1","table":"tie.t"}`].Position
+	millis, err := offsets["timestamp"].(json.Number).Int64()
+	f.Must(err)
+	offsets["timestamp"] = millis + 2000
+	_, err = slow.Exec(f.Context(), "BEGIN")
+	f.Must(err)
+	time.AfterFunc(3*time.Second, func() { slow.Close(f.Context()) })
+	if rest := len(f.Batch(own, byTime, timeColumn).Records); sent >= 49 || sent+rest != 49 {
+		f.Errorf("%d rows came after %d, want 49 in all", rest, sent)
+	}
+}
+
+func testLosses(f *fixture) {
+	f.exec(`CREATE TABLE t (id serial, at timestamp, list int[]);
+		INSERT INTO t (at) VALUES ('2020-01-01'), ('2020-01-02 00:00:00.000001')`)
+	f.WantStop("losses.t.list: Java's classes leave out", confluent, "mode=bulk")
+	f.Settings = append(f.Settings, "other.columns=text", "mode=incrementing", timeColumn, "validate.non.null=false")
+	f.WantIDs("1", confluent)
+	f.WantStop("losses.t.at: its microseconds would be cut", confluent)
+	f.WantIDs("2", confluent, "timestamp.granularity=connect_logical")
+
+	clear(f.Offsets)
+	f.exec("INSERT INTO t DEFAULT VALUES")
+	f.WantStop("losses.t.at: it is NULL", own, byTime)
+	f.WantStop("db..at: it is NULL", own, byTime, "query=TABLE t")
+	f.WantIDs("1 2", own, byTime, "accept.loss=losses.t.at")
 }

@@ -19,6 +19,8 @@ func selectSQL(s polling.Selection) (sql string, args []string) {
 		return s.From.Query + "\n" + s.Suffix, nil
 	case len(terms) == 0:
 		return "SELECT * FROM " + tableSQL(s.From.Table) + " " + s.Suffix, nil
+	case s.IsNull:
+		return fmt.Sprint(selectAll(s.From), " WHERE ", terms[0], " IS NULL LIMIT ", s.Limit), nil
 	}
 	sql = selectAll(s.From) + " WHERE " + terms[0] + " IS NOT NULL"
 	operators := []string{">", ">=", "=", "<"}
@@ -33,7 +35,11 @@ func selectSQL(s polling.Selection) (sql string, args []string) {
 			sql += fmt.Sprintf(" AND (%s) %s (%s)", strings.Join(terms[:len(bound)], ", "), operators[i], strings.Join(places, ", "))
 		}
 	}
-	sql += " ORDER BY " + strings.Join(terms, ", ") + " ASC"
+	direction := " ASC"
+	if s.IsDescending {
+		direction = " DESC"
+	}
+	sql += " ORDER BY " + strings.Join(terms, ", ") + direction
 	if s.Skip > 0 {
 		sql += fmt.Sprint(" OFFSET ", s.Skip)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -28,6 +29,11 @@ func columnOf(f pgconn.FieldDescription) polling.Column {
 		c.Kind = polling.Boolean
 	case c.Kind == polling.Bits:
 		c.Precision = modifier
+	case (c.Kind == polling.Time || c.Kind == polling.Timestamp) && modifier < 0:
+		c.Scale = 6
+	case c.Kind == polling.Time, c.Kind == polling.Timestamp:
+		c.Scale = modifier
+		c.Tick = time.Second / time.Duration(math.Pow10(modifier)) // the column rounds now()
 	}
 	return c
 }

@@ -6,6 +6,7 @@ package pollingtest
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -58,24 +59,63 @@ func (f *Fixture) Task(class string, settings ...string) connect.Task {
 			newConfig = java.NewConfig
 		}
 	}
-	config, err := newConfig(c.Settings, connecttest.Settings(slices.Concat(f.Settings, settings)...))
+	config, err := newConfig(slices.Concat(c.Settings, []connect.Setting{{Name: connect.AcceptLossSetting}}),
+		connecttest.Settings(slices.Concat(f.Settings, settings)...))
 	f.Must(err)
-	return connect.Task{Count: 1, Config: config, Log: slog.New(slog.DiscardHandler), Report: func(_, _ string) {}}
+	losses, err := connect.NewLosses(config)
+	f.Must(err)
+	return connect.Task{Count: 1, Config: config, Log: slog.New(slog.DiscardHandler), Report: func(_, _ string) {},
+		Losses: losses}
+}
+
+// WantStop expects a task to fail before its first batch, with a text in the error.
+func (f *Fixture) WantStop(want, class string, settings ...string) {
+	f.Helper()
+	if _, err := f.poll(&connect.SourceTask{Task: f.Task(class, settings...)}); !strings.Contains(fmt.Sprint(err), want) {
+		f.Errorf("%q: got %v, want %q", settings, err, want)
+	}
+}
+
+// WantWait expects a task to report an open transaction. It then calls end, and checks the field id
+// in the task's first batch, which must come after that.
+func (f *Fixture) WantWait(want string, end func(), class string, settings ...string) {
+	f.Helper()
+	task := &connect.SourceTask{Task: f.Task(class, settings...)}
+	hasEnded := false
+	task.Report = func(name, value string) {
+		if name == "open transaction" && value != "" && !hasEnded {
+			hasEnded = true
+			end()
+		}
+	}
+	b, err := f.poll(task)
+	f.Must(err)
+	if !hasEnded {
+		f.Errorf("%q: the task has not waited", settings)
+		end()
+	}
+	f.Equal(strings.Join(f.Column(b, "id"), " "), want)
 }
 
 // Batch starts a task at the committed offsets, commits its first batch, and ends it.
 func (f *Fixture) Batch(class string, settings ...string) connect.Batch {
 	f.Helper()
+	b, err := f.poll(&connect.SourceTask{Task: f.Task(class, settings...)})
+	f.Must(err)
+	return b
+}
+
+func (f *Fixture) poll(task *connect.SourceTask) (connect.Batch, error) {
+	f.Helper()
 	ctx, cancel := context.WithTimeout(f.Context(), time.Minute)
 	defer cancel()
-	task := &connect.SourceTask{Task: f.Task(class, settings...), Offsets: slices.Collect(maps.Values(f.Offsets))}
+	task.Offsets = slices.Collect(maps.Values(f.Offsets))
 	source, err := f.Connector.OpenSource(ctx, task)
 	f.Must(err)
 	defer source.Close()
 	b, err := source.Poll(ctx)
-	f.Must(err)
 	f.Commit(f.JSON(b.Offsets))
-	return b
+	return b, err
 }
 
 // Commit takes offsets in the form of the REST API.
