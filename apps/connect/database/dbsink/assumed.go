@@ -5,11 +5,12 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // Debezium's events without schemas do not show the source's modes. Unless a setting names them,
-// the sink assumes the defaults and counts the value. It refuses a value that looks like another
-// mode's.
+// the sink could only assume the defaults, which is a loss. It always refuses a value that looks
+// like another mode's.
 
 var (
 	errOtherUnit = errors.New("the number seems to have another unit than Debezium's default: " +
@@ -17,19 +18,31 @@ var (
 	errOtherEncoding = errors.New("the text seems to be hex instead of base64: set binary.handling.mode as in the source")
 )
 
-// Assumes reports whether a mode is unknown for the record, and then counts a value.
-func (e *Encoding) Assumes(mode string) bool {
+// Assumes reports whether the value of one of the source's settings is unknown for the record, and
+// then notes the loss.
+func (e *Encoding) Assumes(setting, mode string) bool {
 	if !e.isForeign || mode != "" {
 		return false
 	}
-	e.Count("assumed modes")
+	e.Lose(lossesAssumed[setting])
 	return true
+}
+
+var lossesAssumed = map[string]*connect.Loss{
+	cdc.TimeMode: lossAssumed(cdc.TimeMode +
+		" as in the source (adaptive by default, for MySQL adaptive_time_microseconds)"),
+	cdc.BinaryMode:  lossAssumed(cdc.BinaryMode + " as in the source (bytes by default)"),
+	cdc.MoneyDigits: lossAssumed(cdc.MoneyDigits + " as in the source (2 by default)"),
+}
+
+func lossAssumed(setting string) *connect.Loss {
+	return &connect.Loss{Cause: "an event without a schema does not show the value's form", Remedy: "set " + setting}
 }
 
 // TimeType returns the logical type of a bare number in a change event, by its column.
 func (e *Encoding) TimeType(kind string, precision int, n int64) (string, error) {
 	m := e.Modes
-	isAssumed := (kind == "time" || kind == "timestamp") && e.Assumes(m.times)
+	isAssumed := (kind == "time" || kind == "timestamp") && e.Assumes(cdc.TimeMode, m.times)
 	if m.times == "" && e.IsFromMySQL() {
 		m.times = "adaptive_time_microseconds" // its default
 	}
@@ -56,7 +69,7 @@ func suggestsOtherUnit(name string, n int64) bool {
 // DecodeBinary reads the text for a binary column.
 func (e *Encoding) DecodeBinary(text string) ([]byte, error) {
 	const digitsMin = 16 // shorter base64 can look like hex by chance
-	if e.Assumes(e.Binary) && len(text) >= digitsMin && strings.Trim(text, "0123456789abcdef") == "" {
+	if e.Assumes(cdc.BinaryMode, e.Binary) && len(text) >= digitsMin && strings.Trim(text, "0123456789abcdef") == "" {
 		return nil, errOtherEncoding
 	}
 	return e.DecodeBytes(text)

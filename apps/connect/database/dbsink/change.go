@@ -17,16 +17,18 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// add turns a record into a change. It returns a BadRecord, unwrapped, for one that cannot be any.
-// later has the records after it, as far as they are here.
+// add turns a record into a change. It returns a BadRecord for one that cannot be any, and a
+// *connect.LossError for its loss, both unwrapped. later has the following records that are here.
 func (s *Sink) add(ctx context.Context, record *connect.Record, later []connect.Record) error {
 	r := &s.row
 	if err := s.options.readRow(r, record); err != nil {
 		return BadRecord{err}
 	}
 	if r.Op == OpSkip {
-		s.skip(record)
-		return nil
+		return s.skip(record)
+	}
+	if err := s.checkUpdate(record, r); err != nil {
+		return err
 	}
 	d, err := s.findTable(ctx, r.from)
 	if err != nil {
@@ -37,8 +39,7 @@ func (s *Sink) add(ctx context.Context, record *connect.Record, later []connect.
 		return nil // there are no rows yet
 	case d.table != nil && r.isTombstone && s.options.keyMode != "record_key" && s.options.deletes == "" &&
 		!d.table.Columns.HasPrimaryKey(r):
-		s.skip(record)
-		return nil
+		return s.skip(record)
 	case r.Op == OpTruncate:
 		err = s.checkTruncate(record, d.name)
 	case r.Op == OpDelete && s.canMove(record) && s.needsMove(record, later):
@@ -47,7 +48,7 @@ func (s *Sink) add(ctx context.Context, record *connect.Record, later []connect.
 		err = s.addOldKey(ctx, d, record)
 	case r.Op == OpPatch && r.Change.OldKey() != nil && !s.canMove(record):
 		r.Op = OpIncomplete
-		s.reportIncomplete(record)
+		err = s.checkIncomplete(record)
 	}
 	if err != nil {
 		return err
@@ -71,7 +72,9 @@ func (s *Sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	if isMissing {
 		s.reportCreated(d.name, record)
 	}
-	s.markInserted(record, sh, rows[0])
+	if err := s.markInserted(record, sh, rows[0]); err != nil {
+		return err
+	}
 	c := change{shape: sh, isUpdate: rows[0].Change.Op == cdc.Update && !rows[0].isPartial, record: new(*record)}
 	c.isCreate = sh.Op == OpPatch && (rows[0].Change.MayBeNew() || s.options.TrustsTables)
 	d.hasEvents = d.hasEvents || rows[0].Change.IsEvent
@@ -82,7 +85,6 @@ func (s *Sink) addChange(ctx context.Context, d *destination, record *connect.Re
 	}
 	lines, e := s.filling.lines, s.options.NewEncoding()
 	e.IsCaptured = c.isCaptured
-	e.Counts = s.Counts
 	e.FollowsTypes = s.options.widens && !e.Rounds
 	e.keptFloats = d.table.keptFloats
 	if c.isCaptured {
@@ -99,10 +101,15 @@ func (s *Sink) addChange(ctx context.Context, d *destination, record *connect.Re
 			if err := s.makeFit(ctx, d, err, c.isCaptured); err != nil {
 				return err
 			}
+			for _, r := range rows {
+				r.forgetLosses()
+			}
 			return s.addChange(ctx, d, record, rows...)
 		}
 	}
-	s.reportInexact(record, rows[0])
+	if err := s.checkLosses(record, rows[0]); err != nil {
+		return err
+	}
 	c.line = lines[len(s.filling.lines):]
 	s.filling.lines = lines
 	s.filling.changes = append(s.filling.changes, c)

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -64,21 +65,22 @@ func TestMySQL(t *testing.T) { runOnMySQL(t, servers.StartMySQL(t)) }
 
 func TestMariaDB(t *testing.T) { runOnMySQL(t, servers.StartMariaDB(t)) }
 
-func runOnMySQL(t *testing.T, server *servers.MySQL) {
+// TestDoublesInJSON has a server that changes some, and a newer one that keeps all.
+func TestDoublesInJSON(t *testing.T) {
+	testDoublesInJSON(openMySQL(t, servers.StartMySQL84(t)))
+	testDoublesInJSON(openMySQL(t, servers.StartMySQL(t)))
+}
+
+func openMySQL(t *testing.T, server *servers.MySQL) database {
 	conn := server.CreateDatabase(t, "shop")
 	conn.Run("SET time_zone = '+00:00'", "SET GLOBAL time_zone = '+00:00'")
-	db := database{T: t, run: conn.Run, rows: conn.Rows,
+	return database{T: t, run: conn.Run, rows: conn.Rows,
 		settings: []string{"connection.url=" + server.JDBCURL("shop"), "connection.user=root"}}
-	runSuite(t, db)
+}
 
-	// MySQL's parser reads this double as 1.
-	const doubles = "[0.5, 0.9999999999999999]"
-	db.create("json")
-	k := db.open("t")
-	k.write(row(1, connect.String(doubles)), "")
-	if got := db.rows("SELECT v FROM t"); got[0] != doubles && k.status["coerced"] != "1" {
-		t.Errorf("%s is stored as %s, with the status %v", doubles, got, k.status)
-	}
+func runOnMySQL(t *testing.T, server *servers.MySQL) {
+	db := openMySQL(t, server)
+	runSuite(t, db)
 
 	// A URL needs no database if the tables' names have one.
 	db.open("orders", confluent, "connection.url="+server.JDBCURL(""), "table.name.format=named.${topic}",
@@ -92,9 +94,10 @@ func runSuite(t *testing.T, db database) {
 		"tasks": testWideningByTwoTasks, "refusals": testRefusedWidening, "modes": testAssumedModes,
 		"keys": testInexactKeys, "hours": testKeysInARepeatedHour, "arrays": testInexactArrays,
 		"floats": testRetypedFloats, "keptFloats": testKeptFloats, "texts": testRetypedToText,
-		"advice": testAdviceKeepsRows, "edition": testEdition05, "renamed": testRenamedSink,
+		"advice": testAdviceKeepsRows, "renamed": testRenamedSink,
 		"refilled": testNewNameForAnEmptiedTable, "swapped": testSwappedTable,
-		"ordered": testOrderIsAskedOnce, "bytes": testRetypedBytes,
+		"ordered": testOrderIsAskedOnce, "bytes": testRetypedBytes, "defaults": testJavaDefaultsAreNoConsent,
+		"dates": testDatesHaveNoZone, "numerics": testUnscaledDecimals,
 	} {
 		t.Run(name, func(t *testing.T) {
 			db.T = t
@@ -138,6 +141,9 @@ type task struct {
 	next     int64
 	rejected map[int64]error
 	status   map[string]string
+	// given is the sink's task, and accepted has the losses that were reported to it.
+	given    *connect.SinkTask
+	accepted []connect.Loss
 	// orderings counts the calls of OrderKeys.
 	orderings int
 }
@@ -149,12 +155,13 @@ func (db database) open(topic string, settings ...string) *task {
 	if slices.Contains(settings, confluent) {
 		class = &connector.Java[0]
 	}
-	config, err := class.NewConfig(append(connector.Settings, connect.Ignored("connector.class")...),
+	config, err := class.NewConfig(append(connector.Settings, connect.Setting{Name: "connector.class"},
+		connect.Setting{Name: connect.AcceptLossSetting}),
 		connecttest.Settings(slices.Concat(db.settings, settings)...))
 	db.must(err)
 	k := &task{db: db, from: connect.Partition{Topic: topic}, rejected: map[int64]error{}, status: map[string]string{}}
 	accept := func(context.Context, connect.Checkpoints) error { return nil }
-	sink, err := connector.OpenSink(db.Context(), &connect.SinkTask{
+	k.given = &connect.SinkTask{
 		Task: connect.Task{Group: cmp.Or(db.group, rand.Text()), Name: cmp.Or(db.name, rand.Text()),
 			Config: config, Log: slog.New(slog.DiscardHandler),
 			Report: func(name, value string) { k.status[name] = value }},
@@ -168,12 +175,33 @@ func (db database) open(topic string, settings ...string) *task {
 			k.rejected[r.Offset] = reason
 			return nil
 		},
-	})
+	}
+	k.forgetLosses()
+	sink, err := connector.OpenSink(db.Context(), k.given)
 	db.must(err)
 	db.Cleanup(func() { sink.Close() })
 	k.next = db.checkpoint.Next
 	k.Sink = sink.(*dbsink.Sink)
 	return k
+}
+
+// forgetLosses has each accepted loss reported anew.
+func (k *task) forgetLosses() {
+	losses, err := connect.NewLosses(k.given.Config)
+	k.db.must(err)
+	losses.Report = func(l connect.Loss) { k.accepted = append(k.accepted, l) }
+	k.given.Losses = losses
+	k.accepted = nil
+}
+
+// wantLoss expects the task to stop at a value, with a text in the error.
+func (k *task) wantLoss(value connect.Data, part string, headers ...connect.Header) {
+	k.db.Helper()
+	err := k.put(value, headers...)
+	if _, isLoss := errors.AsType[*connect.LossError](err); !isLoss || !strings.Contains(err.Error(), part) {
+		k.db.Errorf("got %v, want a loss with %q", err, part)
+	}
+	k.Close()
 }
 
 func (k *task) put(value connect.Data, headers ...connect.Header) error {

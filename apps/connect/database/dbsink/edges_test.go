@@ -5,12 +5,15 @@ package dbsink_test
 import (
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/big"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // columns are types that one expression reads. form decides how its text is compared.
@@ -42,8 +45,8 @@ var (
 )
 
 // testEdgeValues sends each edge value into each type of column. The driver must read the same
-// value, or the record must be refused with its column and a remedy. Java's class may also change a
-// value that it counts.
+// value, or the record must be refused with its column and a remedy. With trust.values it may also
+// be changed, if that is reported.
 func testEdgeValues(db database) {
 	all := mysqlColumns
 	if db.isPostgres {
@@ -52,6 +55,8 @@ func testEdgeValues(db database) {
 	for mode, settings := range map[string][]string{
 		"records": nil, "events": nil, "evolving": {"auto.evolve=true"},
 		"java": {confluent, "date.calendar.system=PROLEPTIC_GREGORIAN"},
+		"trusting": {confluent, "date.calendar.system=PROLEPTIC_GREGORIAN", "round.values=true", "trust.values=true",
+			"trust.tables=true"},
 	} {
 		values, outcomes := edgeValues(), map[string]int{}
 		if mode == "events" { // without a schema, the column decides what a value means
@@ -61,7 +66,7 @@ func testEdgeValues(db database) {
 			for column := range strings.SplitSeq(c.types, ";") {
 				db.create(column)
 				for i, result := range db.send(values, c, mode == "events", settings) {
-					outcome := result.judge(values[i], c.form, mode == "java")
+					outcome := result.judge(values[i], c.form, mode == "trusting")
 					outcomes[outcome]++
 					if outcome != "equal" && outcome != "refused" && outcome != "counted" {
 						db.Errorf("%s, %s: %T %.50q into %s gives %.60q, %.200v", outcome, mode, values[i].Value,
@@ -79,9 +84,9 @@ func testEdgeValues(db database) {
 
 // result is what has become of a value.
 type result struct {
-	text                         string
-	refusal                      error
-	isStored, isCounted, isFatal bool
+	text                                    string
+	refusal                                 error
+	isStored, isCounted, isStopped, isFatal bool
 }
 
 func (db database) send(values []edge, c columns, asEvents bool, settings []string) []result {
@@ -109,16 +114,20 @@ func (k *task) sendAll(values []edge, results []result, asEvents bool) bool {
 		if asEvents {
 			value = event(i, v.Data)
 		}
-		clear(k.Counts)
+		k.forgetLosses()
 		err := k.put(value)
 		if err == nil {
 			err = k.Drain(k.db.Context())
+		}
+		if _, isLoss := errors.AsType[*connect.LossError](err); isLoss {
+			results[i] = result{refusal: err, isStopped: true}
+			continue
 		}
 		if err != nil {
 			results[i] = result{refusal: err, isFatal: true}
 			return false
 		}
-		results[i] = result{refusal: k.rejected[k.next-1], isCounted: len(k.Counts) > 0}
+		results[i] = result{refusal: k.rejected[k.next-1], isCounted: len(k.accepted) > 0}
 	}
 	k.db.must(k.flush())
 	return true
@@ -130,6 +139,8 @@ func (r result) judge(v edge, form string, mayLose bool) string {
 		return "fatal"
 	case r.isStored == (r.refusal != nil):
 		return "lost"
+	case !r.isStored && r.isStopped && strings.Contains(reason, "t.v: "):
+		return "refused"
 	case !r.isStored && namesColumn.MatchString(reason) && namesRemedy.MatchString(reason):
 		return "refused"
 	case !r.isStored:

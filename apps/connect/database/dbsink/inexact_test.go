@@ -3,6 +3,10 @@
 package dbsink_test
 
 import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"strconv"
 	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
@@ -35,24 +39,25 @@ func testInexactKeys(db database) {
 		{"01:00:00+01", "00:00:00+00"}: typed(connect.TypeString, cdc.ZonedTimeName, "00:00:00Z"),
 	} {
 		k := db.openKeyed("v")
+		if !db.isPostgres {
+			k.wantLoss(event(0, field), "t.v: rows with different keys could replace", exactly(texts[0]))
+			k = db.openKeyed("v", "accept.loss=t.v")
+		}
 		for id, text := range texts {
 			k.write(event(id, field), "", exactly(text))
 		}
 		db.want("SELECT count(*) FROM t", db.either("2", "1"))
-		k.wantDetail("inexact keys", db.either("", "rows may have been merged by 1 column: t v ("))
 	}
 	for text, field := range map[string]connect.Data{
 		"1.500": decimal("1.5"), "10.0": decimal("10"), cdc.Unavailable: connect.String(cdc.Unavailable),
 	} {
 		k := db.openKeyed("v")
 		k.write(event(1, field), "", exactly(text))
-		k.wantDetail("inexact keys", "")
-		k.wantDetail("inexact columns", "")
 	}
 	k := db.openKeyed("v", confluent)
 	db.run("CREATE TABLE t (id int, v decimal(6,2) PRIMARY KEY)")
-	k.write(row(1, decimal("1.505")), "")
-	k.wantDetail("inexact keys", "t v (its column rounds it)")
+	k.write(row(1, decimal("1.505")), "round.values=true, and trust.values=true")
+	db.want("SELECT count(*) FROM t", "0")
 }
 
 func testKeysInARepeatedHour(db database) {
@@ -60,17 +65,16 @@ func testKeysInARepeatedHour(db database) {
 	at := func(id int) connect.Data {
 		return row(id, typed(connect.TypeInt64, connect.TimestampName, first+int64(id)*hour))
 	}
-	for _, c := range []struct{ key, zone, rows, detail string }{
-		{"v", "America/New_York", "2", "t v (its time occurs twice in db.timezone)"},
-		{"v", "UTC", "3", ""}, {"id", "America/New_York", "3", ""},
-	} {
-		k := db.openKeyed(c.key, "db.timezone="+c.zone)
-		k.write(at(-1), "")
-		k.wantDetail("inexact keys", "")
-		k.write(at(0), "")
-		k.write(at(1), "")
-		db.want("SELECT count(*) FROM t", c.rows)
-		k.wantDetail("inexact keys", c.detail)
+	k := db.openKeyed("v", "db.timezone=America/New_York")
+	db.must(k.put(at(-1)))
+	k.wantLoss(at(0), "its time occurs twice in db.timezone")
+	db.want("SELECT id FROM t", "-1")
+	for key, zone := range map[string]string{"v": "UTC", "id": "America/New_York"} {
+		k := db.openKeyed(key, "db.timezone="+zone)
+		for id := range 3 {
+			k.write(at(id-1), "")
+		}
+		db.want("SELECT count(*) FROM t", "3")
 	}
 }
 
@@ -84,11 +88,91 @@ func testInexactArrays(db database) {
 		{connect.Data{Schema: decimal("1").Schema}, "{NaN,NULL}", "[null,null]", "NaN or an infinity becomes null"},
 		{date, "{infinity,NULL}", "[2146033979,null]", "its field has an approximation"},
 	} {
+		array := event(1, connect.Data{Schema: &connect.Schema{Type: connect.TypeArray, Items: c.item.Schema},
+			Value: []any{c.item.Value, nil}})
 		k := db.openKeyed("id")
-		k.write(event(1, connect.Data{Schema: &connect.Schema{Type: connect.TypeArray, Items: c.item.Schema},
-			Value: []any{c.item.Value, nil}}), "", exactly(c.exact))
+		if !db.isPostgres {
+			k.wantLoss(array, "t.v: "+c.cause, exactly(c.exact))
+			k = db.openKeyed("id", "accept.loss=t.v")
+		}
+		k.write(array, "", exactly(c.exact))
 		db.want("SELECT replace(concat(v), ' ', '') FROM t", db.either(c.exact, c.json))
-		k.wantDetail("inexact columns", db.either("", "t v ("+c.cause))
-		k.wantDetail("inexact keys", "")
 	}
+}
+
+// testDoublesInJSON checks that just those doubles are reported which the server changes.
+func testDoublesInJSON(db database) {
+	db.create("json")
+	k, random := db.open("t", "accept.loss=t.v"), rand.New(rand.NewPCG(1, 2))
+	var want []string
+	var numbers []float64
+	for id := range 2000 {
+		f := (random.Float64() - 0.5) * math.Pow10(random.IntN(1+id%60)-id%30)
+		k.forgetLosses()
+		db.must(k.put(row(id, connect.String(strconv.FormatFloat(f, "ge"[id%2], -1, 64)))))
+		numbers = append(numbers, f)
+		want = append(want, fmt.Sprint(len(k.accepted) == 0))
+	}
+	db.must(k.flush())
+	for id, text := range db.rows("SELECT v FROM t ORDER BY id") {
+		if f, _ := strconv.ParseFloat(text, 64); fmt.Sprint(f == numbers[id]) != want[id] {
+			db.Errorf("%v is stored as %s, and that it is kept was taken as %s", numbers[id], text, want[id])
+		}
+	}
+	db.want("SELECT count(*) FROM t", "2000")
+	db.Log(strings.Count(strings.Join(want, ""), "false"), "doubles are changed")
+}
+
+func testJavaDefaultsAreNoConsent(db database) {
+	change := func(op string) connect.Data {
+		return object("", "op source before after", connect.String(op), object("", "db", connect.String("shop")),
+			row(1, long(1)), row(1, long(2)))
+	}
+	for consent, value := range map[string]connect.Data{
+		"delete.enabled=false": change("d"), "truncate.enabled=false": change("t"), "insert.mode=insert": change("u"),
+	} {
+		db.run("DROP TABLE IF EXISTS t", "CREATE TABLE t (id int, v int)")
+		k := db.named(consent, 0, consent).open("t", confluent, "rename.check=false")
+		db.must(k.put(change("c")))
+		k.wantLoss(value, consent)
+		db.want("SELECT count(*) FROM t", "1")
+
+		// With the setting it continues at that record.
+		k = db.named(consent, 0, consent).open("t", confluent, "rename.check=false", consent)
+		db.must(k.put(change("c")))
+		k.write(value, "")
+		db.want("SELECT count(*) FROM t", fmt.Sprint(1+strings.Count(consent, "mode")))
+	}
+
+	db.create("int")
+	agreed := typed(connect.TypeInt32, "", nil)
+	agreed.Schema.Default = int32(1)
+	k := db.open("t", confluent)
+	k.write(row(1, agreed), "")
+	k.write(row(2, double(2.5)), "round.values")
+	db.want("SELECT id FROM t WHERE v IS NULL", "1")
+	db.want("SELECT count(*) FROM t", "1")
+}
+
+func testDatesHaveNoZone(db database) {
+	const west = "db.timezone=America/New_York"
+	march := row(1, typed(connect.TypeInt32, connect.DateName, int32(19783)))
+	db.openKeyed("id", confluent, west).write(march, "")
+	db.want("SELECT v FROM t", "2024-03-01")
+	db.openKeyed("v", confluent, west).wantLoss(march, "set date.timezone")
+	for setting, want := range map[string]string{
+		"date.timezone=UTC": "2024-03-01", "date.timezone=DB_TIMEZONE": "2024-02-29", "db.timezone=+09": "2024-03-01",
+	} {
+		db.openKeyed("v", confluent, west, setting).write(march, "")
+		db.want("SELECT v FROM t", want)
+	}
+}
+
+func testUnscaledDecimals(db database) {
+	const digits = "12345678901234567890.5"
+	unscaled, _ := decimal(digits).Value.([]byte)
+	value := object(cdc.VariableDecimalName, "scale value", typed(connect.TypeInt32, "", int32(1)),
+		connect.Bytes(unscaled))
+	db.openKeyed("id", "column.types=debezium").write(event(1, value), "")
+	db.wantMeanings(digits)
 }

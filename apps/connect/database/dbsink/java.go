@@ -38,28 +38,36 @@ type behavior struct {
 	refusesCloudEvents bool
 	// hasShortStrings creates MySQL's columns for strings as varchar(256).
 	hasShortStrings bool
+	// writesBooleansAsBits gives MySQL's columns of text 1 and 0 instead of true and false.
+	writesBooleansAsBits bool
+	// followsShiftedDates is set if Java's class applies db.timezone to dates, so that a table from
+	// its time can have other keys.
+	followsShiftedDates bool
 }
 
 func behaviorOf(c connect.Config) behavior {
 	switch {
 	case c.JavaClass() == debeziumClass:
 		return behavior{
-			flattensTopics:     true,
-			foldsByDefault:     true,
-			ignoresSQLQuotes:   true,
-			usesSourceColumns:  true,
-			ignoresTimeZone:    true,
-			deletesByValue:     true,
-			skipsSchemaChanges: true,
-			refusesCloudEvents: true,
+			flattensTopics:       true,
+			foldsByDefault:       true,
+			ignoresSQLQuotes:     true,
+			usesSourceColumns:    true,
+			ignoresTimeZone:      true,
+			deletesByValue:       true,
+			skipsSchemaChanges:   true,
+			refusesCloudEvents:   true,
+			writesBooleansAsBits: true,
 		}
 	case strings.TrimSpace(c.Text("connector.class")) == debeziumClass:
 		// This name chooses the tables with our behavior too, as for a connector of release 0.3.0.
 		return behavior{flattensTopics: true, foldsByDefault: true}
 	case c.JavaClass() != "":
 		return behavior{
-			splitsNamesAtDots: true,
-			hasShortStrings:   c.JavaClass() == aivenClass,
+			splitsNamesAtDots:    true,
+			hasShortStrings:      c.JavaClass() == aivenClass,
+			writesBooleansAsBits: true,
+			followsShiftedDates:  true,
 		}
 	}
 	return behavior{}
@@ -79,8 +87,6 @@ func javaClasses(driverSettings []connect.Setting) []connect.JavaClass {
 			"column.types":                    ConnectTypes,
 			"quote.sql.identifiers":           "always",
 			"date.calendar.system":            "LEGACY",
-			"date.timezone":                   "DB_TIMEZONE",
-			"replace.null.with.default":       "true",
 			"string.output.value.column.name": "record_value",
 			"reject.refused.rows":             "true",
 		}),
@@ -90,10 +96,8 @@ func javaClasses(driverSettings []connect.Setting) []connect.JavaClass {
 	}, {
 		Name: aivenClass,
 		Defaults: javaDefaults(map[string]string{
-			"column.types":              ConnectTypes,
-			"date.calendar.system":      "LEGACY",
-			"date.timezone":             "DB_TIMEZONE",
-			"replace.null.with.default": "true",
+			"column.types":         ConnectTypes,
+			"date.calendar.system": "LEGACY",
 		}),
 		Settings: slices.Concat(debeziumNames, []connect.Setting{
 			{Name: "sql.quote.identifiers", Kind: connect.Boolean, Default: "true", Doc: "With false, names are turned into lower case."},
@@ -111,11 +115,10 @@ func javaClasses(driverSettings []connect.Setting) []connect.JavaClass {
 	}}
 }
 
-// javaDefaults adds the defaults that all three classes have.
+// javaDefaults adds the defaults that all three classes have. They are no consent to a loss.
 func javaDefaults(own map[string]string) map[string]string {
-	maps.Copy(own, map[string]string{"insert.mode": "insert", "pk.mode": "none", "delete.enabled": "false", "truncate.enabled": "false",
-		"round.values": "true", "trust.values": "true", "trust.tables": "true", "offsets.table.optional": "true"})
-	maps.Copy(own, map[string]string{"widen.columns": "false", "tables.merge": "warn", "rename.check": "warn"})
+	maps.Copy(own, map[string]string{"insert.mode": "insert", "pk.mode": "none", "delete.enabled": "false",
+		"truncate.enabled": "false", "widen.columns": "false"})
 	return own
 }
 
@@ -142,6 +145,7 @@ func differences(c connect.Config) []string {
 	if c.Bool("offsets.table.optional") {
 		all[0] += "; without the rights for that it writes at least once, as Java's does"
 	}
+	all = append(all, possibleStops(c)...)
 	if c.Text("insert.mode") == "upsert" && !strings.Contains(c.Text("connection.url"), ":postgres") {
 		all = append(all, "an upsert that meets another key's row in a unique index is refused instead of overwriting it")
 	}
@@ -151,7 +155,7 @@ func differences(c connect.Config) []string {
 		if strings.Contains(c.Text("connection.url"), ":postgres") {
 			all = append(all, "new columns for geometries are jsonb or point instead of PostGIS types")
 		}
-	} else if !c.Bool("delete.enabled") {
+	} else if c.Has("delete.enabled") && !c.Bool("delete.enabled") {
 		all = append(all, "tombstones are skipped and counted, whereas they fail Java's task")
 	}
 	for _, name := range foreign {
@@ -161,6 +165,23 @@ func differences(c connect.Config) []string {
 	}
 	if c.Bool("truncate.enabled") {
 		all = append(all, "a truncate in a topic with several partitions fails the task, because it could delete newer rows")
+	}
+	return all
+}
+
+// possibleStops names the settings without which the task can stop where Java's goes on.
+func possibleStops(c connect.Config) (all []string) {
+	for _, stop := range [][2]string{
+		{"delete.enabled", "a delete or a tombstone"},
+		{"truncate.enabled", "a truncate"},
+		{"insert.mode", "an update event"},
+		{"round.values", "a value that its column would round"},
+		{"trust.values", "a value that the database would convert"},
+		{"trust.tables", "a table with cascades, rules or row-level security"},
+	} {
+		if !c.Has(stop[0]) {
+			all = append(all, "without "+stop[0]+", the task stops at "+stop[1])
+		}
 	}
 	return all
 }

@@ -31,8 +31,10 @@ type Conversions struct {
 	Rounds bool
 	// IsLenient leaves all else about such a value to the database too.
 	IsLenient bool
-	// TakesSeconds lets an interval column take a float or a decimal.
-	TakesSeconds bool
+	// WritesBooleansAsBits has the value of the same field of [behavior].
+	WritesBooleansAsBits bool
+	// mayHaveShiftedDates is set if Java's sink would apply db.timezone to dates, and ours does not.
+	mayHaveShiftedDates bool
 	// calendar is for Connect's timestamps and times, and dateCalendar for its dates.
 	calendar, dateCalendar jdbc.Calendar
 }
@@ -44,9 +46,10 @@ func newConversions(c connect.Config) (Conversions, error) {
 	}
 	v := Conversions{Types: c.Text("column.types"), Rounds: c.Bool("round.values"), calendar: calendar,
 		dateCalendar: calendar}
-	v.TakesSeconds = c.Bool("interval.seconds")
+	v.WritesBooleansAsBits = behaviorOf(c).writesBooleansAsBits
+	v.mayHaveShiftedDates = behaviorOf(c).followsShiftedDates && !c.Has("date.timezone")
 	v.IsLenient = v.Rounds && c.Bool("trust.values")
-	if c.Has("trust.values") && c.Bool("trust.values") && !v.Rounds {
+	if c.Bool("trust.values") && !v.Rounds {
 		err = cmp.Or[error](err, connect.Invalid("trust.values", "it needs round.values=true"))
 	}
 	if c.Text("date.timezone") == "UTC" {
@@ -99,7 +102,11 @@ func (e *Encoding) ToWallClock(s *connect.Schema, n int64, isZoned bool) int64 {
 	case s.Name == connect.TimeName && v.calendar.Zone != nil:
 		return jdbc.SinceMidnight(v.calendar.Wall(time.UnixMilli(n))).Milliseconds()
 	case s.Name == connect.DateName && max(n, -n) < finiteDays:
-		return v.dateCalendar.Wall(time.Unix(n*daySeconds, 0)).Truncate(jdbc.Day).Unix() / daySeconds
+		midnight := time.Unix(n*daySeconds, 0)
+		if v.mayHaveShiftedDates && e.calendar.Wall(midnight).Before(v.dateCalendar.Wall(midnight)) {
+			e.loseKey(lossShiftedDate)
+		}
+		return v.dateCalendar.Wall(midnight).Truncate(jdbc.Day).Unix() / daySeconds
 	}
 	return n
 }

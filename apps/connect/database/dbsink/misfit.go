@@ -38,27 +38,19 @@ func IsTooNarrow(reason error) bool {
 }
 
 // Tolerate returns nil for the reason against a value if the settings leave it to the database, and
-// counts the value. round.values alone rounds no key, since two could become one.
+// notes the loss. round.values alone rounds no key, since two could become one.
 func (e *Encoding) Tolerate(s *connect.Schema, reason error, isKey, isTime bool) error {
 	isRounded := errors.Is(reason, ErrRounded) || (isTime && errors.Is(reason, ErrCut))
 	mayRound := e.Rounds && !isKey && s != nil
 	switch {
 	case reason == nil, !e.Defers(s) && (!isRounded || !mayRound):
 		return reason
-	case isRounded:
-		e.Count("rounded")
-		e.markAmbiguous("its column rounds it")
+	case isRounded && !isKey:
+		e.Lose(lossRounded)
 	case !errors.Is(reason, ErrRange): // the server refuses such a value
-		e.Count("coerced")
+		e.Lose(lossTrusted)
 	}
 	return nil
-}
-
-// Count adds to a counter of the task's status.
-func (e *Encoding) Count(name string) {
-	if e.Counts != nil {
-		e.Counts[name]++
-	}
 }
 
 // mayWiden reports whether the sink changes a column's type for a value. In a change event without
@@ -86,6 +78,10 @@ func (s *Sink) widenOrRefuse(ctx context.Context, d *destination, reason error, 
 	reason = fmt.Errorf("the table %s: %w", t.SQL, reason)
 	m, isMisfit := errors.AsType[*Misfit](reason)
 	if !isMisfit || !s.options.mayWiden(m, isCaptured) {
+		if isMisfit && errors.Is(reason, ErrRounded) && m.Field != nil && m.Field.Schema != nil {
+			reason = fmt.Errorf("%w; to accept that, set round.values=true, and trust.values=true too for an integer "+
+				"or a key", reason)
+		}
 		return BadRecord{reason}
 	}
 	attempt := [2]string{m.Column, m.Wider}

@@ -105,15 +105,13 @@ func testAssumedModes(db database) {
 			"binary.handling.mode=hex"},
 	} {
 		db.create(c.column)
-		k := db.open("t")
-		k.write(event(1, bare(c.usual)), "")
 		name, _, _ := strings.Cut(c.setting, "=")
+		db.open("t").wantLoss(event(1, bare(c.usual)), "set "+name)
+		k := db.open("t", "accept.loss=t.v")
+		k.write(event(1, bare(c.usual)), "")
 		k.write(event(2, bare(c.other)), "set "+name)
 		informed := db.open("t", c.setting)
 		informed.write(event(2, bare(c.other)), "")
 		db.want("SELECT count(*) FROM t WHERE v = '"+instant+"'", "2")
-		if k.status["assumed modes"] == "" || len(informed.status) > 0 {
-			db.Errorf("the status is %v, and with %s %v", k.status, name, informed.status)
-		}
 	}
 }

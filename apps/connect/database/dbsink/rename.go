@@ -73,10 +73,9 @@ func (s *Sink) checkRenamed(ctx context.Context, t *Table, r *connect.Record) er
 		return err
 	}
 	switch other := o.findWriter(table, r); {
-	case other.claims(table) && s.task.Config.Bool("rename.check"):
+	case other.claims(table):
 		return fmt.Errorf("the table %s: %w", t.SQL, state.RepeatError(s.task, other.Connector, o.endsOf(other)))
 	case other.Stored > 0:
-		t.isCompared = other.claims(table)
 		state.ReportRepeated(s.task, t.SQL, other.Connector)
 	}
 	return nil

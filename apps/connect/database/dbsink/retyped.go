@@ -22,21 +22,21 @@ func (e *Encoding) MayWidenFloat(isKey bool) bool {
 }
 
 // CheckNearest judges a number that [CheckFloat] has passed. If the float only prints like the
-// number, its column is widened, or else the number is counted.
+// number, its column is widened, or else that is a loss.
 func (e *Encoding) CheckNearest(d connect.Data, bits int, isKey bool) error {
 	switch {
 	case !cdc.ExceedsFloat(d, bits):
 	case e.MayWidenFloat(isKey):
 		return errNearest
 	default:
-		e.Count("rounded")
+		e.Lose(lossRounded)
 	}
 	return nil
 }
 
 // CheckBytes judges a captured value that is no string, if only one of the value and its column is
 // binary. The column would store the number 42 as the bytes of "42", or those bytes as 42. Bytes
-// are only counted, since the user can have chosen a column that decodes them.
+// are no bad record, since the user can have chosen a column that decodes them.
 func (e *Encoding) CheckBytes(d connect.Data, isForBinary bool) error {
 	_, isText := d.Value.(string)
 	_, isBytes := d.Value.([]byte)
@@ -46,7 +46,7 @@ func (e *Encoding) CheckBytes(d connect.Data, isForBinary bool) error {
 	case isForBinary && e.FollowsTypes:
 		return ErrChanged
 	case isForBinary, LogicalName(d.Schema) == "":
-		e.Count("coerced")
+		e.Coerce(lossBinary)
 	}
 	return nil
 }

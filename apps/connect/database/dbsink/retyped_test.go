@@ -61,18 +61,20 @@ func testRetypedFloats(db database) {
 func testKeptFloats(db database) {
 	db.create("float4")
 	k := db.open("t")
-	for i, value := range []connect.Data{decimal("19.99"), double(0.1), decimal("1.50"), bare("0.1")} {
-		k.write(row(i, value), "")
+	for i, value := range []connect.Data{decimal("19.99"), double(0.1)} {
+		db.open("t").wantLoss(row(i, value), "round.values=true")
+		db.open("t", "round.values=true").write(row(i, value), "")
 	}
-	k.wantStatus("rounded:2")
+	k.write(row(2, decimal("1.50")), "")
+	k.write(row(3, bare("0.1")), "")
 
 	// The column cannot become a decimal.
 	db.run("DELETE FROM t", "INSERT INTO t VALUES (1, 1e-35)", "CREATE VIEW u AS SELECT v FROM t")
 	defer db.run("DROP VIEW u")
-	k = db.open("t", evolves)
+	db.open("t", evolves).wantLoss(row(2, decimal("19.99")), "t.v: its column rounds it")
+	k = db.open("t", evolves, "accept.loss=t.v")
 	k.write(row(2, decimal("19.99")), "")
 	k.write(row(3, decimal("1234567.89")), "would be rounded")
-	k.wantStatus("rounded:1")
 	db.wantMeanings("1e-35", "19.99")
 }
 
@@ -110,12 +112,10 @@ func testRetypedToText(db database) {
 		db.want("SELECT v FROM t ORDER BY id", c[1], c[2])
 	}
 	// The source may send its decimals as strings.
-	for _, c := range [][3]string{{"decimal(10,2)", evolves, "coerced:1"},
-		{"decimal(65,2)", "auto.evolve=false", "coerced:1"}, {"decimal(65,2)", "decimal.handling.mode=string", ""}} {
-		db.create(c[0])
-		k := db.open("t", c[1])
-		k.write(event(1, connect.String("1.5")), "")
-		k.wantStatus(c[2])
+	for column, setting := range map[string]string{"decimal(10,2)": evolves, "decimal(65,2)": "auto.evolve=false"} {
+		db.create(column)
+		db.open("t", setting).wantLoss(event(1, connect.String("1.5")), "decimal.handling.mode=string")
+		db.open("t", setting, "decimal.handling.mode=string").write(event(1, connect.String("1.5")), "")
 		db.want("SELECT v FROM t", "1.50")
 	}
 }
@@ -140,9 +140,8 @@ func testRetypedBytes(db database) {
 		{"text", evolves, connect.Bytes([]byte("42"))}, {"bigint", evolves, connect.Bytes([]byte("42"))},
 	} {
 		db.create(c.column)
-		k := db.open("t", evolves, c.setting)
-		k.write(event(1, c.value), "")
-		k.wantStatus("coerced:1")
+		db.open("t", evolves, c.setting).wantLoss(event(1, c.value), "its column is binary")
+		db.open("t", evolves, c.setting, "accept.loss=t.v").write(event(1, c.value), "")
 		db.want("SELECT id FROM t WHERE v = '42'", "1")
 	}
 }

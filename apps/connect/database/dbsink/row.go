@@ -43,8 +43,8 @@ type Field struct {
 	isUnchanged bool
 	// IsApproximate is set by a [Writer] that has stored the value instead of Exact.
 	IsApproximate bool
-	// ambiguity is the cause for which another value could have been written the same, or empty.
-	ambiguity string
+	// loss and keyLoss are nil unless a [Writer] has noted one.
+	loss, keyLoss *connect.Loss
 }
 
 // isBareNull reports a null without a schema. It needs no column, and has no type for one.
@@ -135,9 +135,10 @@ func (o *Options) readRow(r *Row, record *connect.Record) error {
 	o.readExact(r, image)
 	switch {
 	case !r.hasNullKey():
+	case r.Op == OpInsert && r.Fields[0].Schema != nil: // it finds no row, and the database may fill it in
 	case !o.Defers(r.Fields[0].Schema):
 		return errors.New("a field of the key is null")
-	case r.Op == OpUpsert: // it equals no key, and the database may fill it in
+	case r.Op == OpUpsert: // it equals no key
 		r.Op = OpInsert
 	}
 	return nil

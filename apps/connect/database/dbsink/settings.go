@@ -33,13 +33,11 @@ func settings() []connect.Setting {
 		{Name: "field.exclude.list", Kind: connect.List, Doc: "The fields of the value that are left out, as FIELD or TOPIC:FIELD."},
 		{Name: "auto.create", Kind: connect.Boolean, Default: "false", Doc: "Creates missing tables."},
 		{Name: "auto.evolve", Kind: connect.Boolean, Default: "false", Doc: "Adds and widens columns."},
-		{Name: "interval.seconds", Kind: connect.Boolean, Default: "false",
-			Doc: "Lets PostgreSQL read a float or a decimal as the seconds of an interval."},
 		{Name: "widen.columns", Kind: connect.Boolean, Default: "true",
 			Doc: "With false, auto.evolve only adds columns."},
-		{Name: "rename.check", Default: "true", Choices: []string{"true", "warn", "false"},
+		{Name: "rename.check", Kind: connect.Boolean, Default: "true",
 			Doc: "Refuses to insert records that the table has from a connector of another name."},
-		{Name: "tables.merge", Default: "false", Choices: []string{"false", "warn", "true"},
+		{Name: "tables.merge", Kind: connect.Boolean, Default: "false",
 			Doc: "Lets topics whose names give the same table replace each other's rows."},
 		{Name: "tables.must.exist", Kind: connect.Boolean, Default: "false",
 			Doc: "Has validation refuse a missing table that the sink would not create."},
@@ -119,6 +117,11 @@ type Options struct {
 	transformsValues    bool
 	// deletes and truncates are "true", "false" or empty.
 	deletes, truncates string
+	// These are set if the user has written delete.enabled, truncate.enabled and insert.mode.
+	hasChosenDeletes, hasChosenTruncates, hasChosenInserts bool
+	// marksKeys is set if a transform adds a field to the keys.
+	marksKeys bool
+
 	readsEvents        bool
 	included, excluded []string
 	creates, evolves   bool
@@ -156,6 +159,9 @@ func (all Dialects) NewOptions(t *connect.Task) (*Options, error) {
 		Modes:       modesOf(c),
 		batchRows:   int(max(c.Int("batch.size"), 1)),
 	}
+	o.hasChosenDeletes = isChosen(t, "delete.enabled")
+	o.hasChosenTruncates = isChosen(t, "truncate.enabled")
+	o.hasChosenInserts = isChosen(t, "insert.mode")
 	o.widens = o.evolves && c.Bool("widen.columns")
 	o.TrustsTables = c.Bool("trust.tables")
 	o.RejectsRefused = c.Bool("reject.refused.rows") && c.Text("errors.tolerance") == "all" &&
@@ -165,6 +171,7 @@ func (all Dialects) NewOptions(t *connect.Task) (*Options, error) {
 	for name, class := range c.Below("transforms.") {
 		if class := strings.TrimSpace(class); strings.HasSuffix(name, ".type") {
 			o.transformsKeys = o.transformsKeys || strings.HasSuffix(class, "Key")
+			o.marksKeys = o.marksKeys || strings.HasSuffix(class, "InsertField$Key")
 			o.transformsValues = o.transformsValues || strings.HasSuffix(class, "Value")
 		}
 	}
@@ -178,6 +185,11 @@ func (all Dialects) NewOptions(t *connect.Task) (*Options, error) {
 		o.server, err = dialect.Locate(t)
 	}
 	return o, errors.Join(err, o.setKey(), o.setNames(c), o.setValues(c))
+}
+
+// isChosen reports whether the user has written the value of a setting.
+func isChosen(t *connect.Task, name string) bool {
+	return t.Losses.Accepts(connect.Loss{Consent: name + "=" + t.Config.Text(name)})
 }
 
 func (o *Options) setValues(c connect.Config) (err error) {

@@ -26,8 +26,7 @@ func (o *Options) sharedTables(topics []string) map[TableName][]string {
 	return shared
 }
 
-// checkShared handles a table that also gets the rows of another topic. It refuses a change that
-// could replace such a row by accident, and reports any other merge once.
+// checkShared asks about a change that could replace the row of another topic in the same table.
 func (s *Sink) checkShared(name TableName, record *connect.Record, r *Row) error {
 	if s.shared == nil {
 		s.shared = map[sharedTable][]string{}
@@ -38,18 +37,20 @@ func (s *Sink) checkShared(name TableName, record *connect.Record, r *Row) error
 		}
 	}
 	topics := s.shared[sharedTable{name, record.Topic}]
-	if topics == nil || record.Topic != record.From.Topic || s.task.Config.Bool("tables.merge") {
+	if topics == nil || record.Topic != record.From.Topic || r.Op == OpInsert {
 		return nil
 	}
-	if !s.isMergeMeant(topics, record.Topic, r) {
-		return fmt.Errorf("the topics %s have the same table %s, where equal keys would replace each other: "+
-			"keep them apart with a table.name.format such as copy.${topic}, or set tables.merge=true",
-			text.List(topics), name)
+	if s.mayMeet(topics, record.Topic, r) {
+		err := s.checkLoss(record, "", connect.Loss{
+			Cause: fmt.Sprintf("the topics %s have the same table %s, where equal keys would replace each other",
+				text.List(topics), name),
+			Remedy:  "keep them apart with a table.name.format such as copy.${topic}",
+			Consent: "tables.merge=true"})
+		if err != nil {
+			return err
+		}
 	}
 	delete(s.shared, sharedTable{name, record.Topic})
-	s.task.Log.Warn("several topics have the same table, where equal keys replace each other", "table", name.String(), "topics", topics)
-	s.task.Report("shared table", fmt.Sprintf("%s gets the rows of %s, and equal keys replace each other: see table.name.format",
-		name, text.List(topics)))
 	return nil
 }
 
@@ -59,21 +60,19 @@ type sharedTable struct {
 	topic string
 }
 
-// isMergeMeant reports whether a topic may write to a table that it shares. A topic that has
-// written before goes on, so only the newcomer stops.
-func (s *Sink) isMergeMeant(topics []string, topic string, r *Row) bool {
+// mayMeet reports whether a topic's keys can meet another topic's in their table. The only topic
+// that has written so far goes on, so that just the newcomer stops.
+func (s *Sink) mayMeet(topics []string, topic string, r *Row) bool {
 	o := s.options
-	mayKeepKeysApart := o.keyMode == "kafka" || o.transformsKeys || r.HasKey(o.fold("__dbz__physicalTableIdentifier"))
-	if r.Op == OpInsert || mayKeepKeysApart || s.task.Config.Text("tables.merge") == "warn" {
-		return true
+	if o.keyMode == "kafka" || o.marksKeys || r.HasKey(o.fold("__dbz__physicalTableIdentifier")) {
+		return false
 	}
+	writers := map[string]bool{}
 	for p, hasWritten := range s.offsets.hasWritten {
-		if hasWritten && p.Topic == topic {
-			return true
-		}
+		writers[p.Topic] = writers[p.Topic] || hasWritten
 	}
-	return !slices.ContainsFunc(topics, func(other string) bool {
+	return slices.ContainsFunc(topics, func(other string) bool {
 		routed, isKnown := foreseeTopic(&s.task.Task, other)
-		return other != topic && isKnown && routed == other
+		return other != topic && isKnown && routed == other && (writers[other] || !writers[topic])
 	})
 }

@@ -20,8 +20,11 @@ func TestTopicsShareATableOnlyOnPurpose(t *testing.T) {
 	}{
 		{"", "", OpUpsert, "refused"}, {"", "b.public.foo", OpDelete, "refused"},
 		{"table.name.format=${source.schema}.${source.table}", "", OpUpsert, "refused"},
-		{"", "a.public.foo", OpUpsert, "reported"}, {"", "", OpInsert, "reported"},
-		{"pk.mode=kafka", "", OpUpsert, "reported"}, {router, "", OpUpsert, "reported"},
+		{"", "a.public.foo b.public.foo", OpUpsert, "refused"},
+		{"transforms.k.type=ValueToKey", "", OpUpsert, "refused"},
+		{"transforms.k.type=InsertField$Key", "", OpUpsert, ""},
+		{"", "a.public.foo", OpUpsert, ""}, {"", "", OpInsert, ""},
+		{"pk.mode=kafka", "", OpUpsert, ""}, {router, "", OpUpsert, ""},
 		{"tables.merge=true", "", OpUpsert, ""}, {"table.name.format=foo", "", OpUpsert, ""},
 		{"table.name.format=copy.${topic}", "", OpUpsert, ""},
 	} {
@@ -36,12 +39,11 @@ func TestTopicsShareATableOnlyOnPurpose(t *testing.T) {
 		}
 		got := ""
 		s := &Sink{task: &connect.SinkTask{Task: connect.Task{Config: config, Log: slog.New(slog.DiscardHandler)}},
-			offsets: &offsets{hasWritten: map[connect.Partition]bool{{Topic: c.written}: true}}}
-		s.task.Report = func(_, value string) {
-			if strings.Contains(value, "b.public.foo") {
-				got += "reported"
-			}
+			offsets: &offsets{hasWritten: map[connect.Partition]bool{}}}
+		for topic := range strings.FieldsSeq(c.written) {
+			s.offsets.hasWritten[connect.Partition{Topic: topic}] = true
 		}
+		s.task.Losses, _ = connect.NewLosses(config)
 		s.task.Partitions = map[string]int32{"a.public.foo": 1, "b.public.foo": 1, "a.public.bar": 1}
 		s.options, err = Dialects{dialect}.NewOptions(&s.task.Task)
 		if err != nil {

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -27,7 +26,7 @@ type Sink struct {
 
 	destinations map[Origin]*destination
 	tables       map[TableName]*Table
-	// shared has all topics of each shared table until it is reported; nil before the first row.
+	// shared has all topics of each shared table until they may share it; nil before the first row.
 	shared map[sharedTable][]string
 	// admitted has the uses of tables that were checked since admittedAt.
 	admitted   map[use]bool
@@ -54,8 +53,7 @@ type Sink struct {
 	// rejectCommitted is the time of the last commit for a bad record.
 	rejectCommitted time.Time
 	// Counts are the facts of the task's status.
-	Counts  map[string]int64
-	inexact cdc.Inexact
+	Counts map[string]int64
 }
 
 type batch struct {
@@ -96,11 +94,14 @@ func (s *Sink) Put(ctx context.Context, records []connect.Record) error {
 			continue
 		}
 		err := s.add(ctx, record, records[i+1:])
-		if bad, isBad := err.(BadRecord); isBad {
+		switch refusal := err.(type) {
+		case BadRecord:
 			err = s.Drain(ctx)
 			if err == nil {
-				err = s.reject(ctx, record, bad.Reason)
+				err = s.reject(ctx, record, refusal.Reason)
 			}
+		case *connect.LossError: // the task continues at this record
+			err = errors.Join(fmt.Errorf("offset %d of %s: %w", record.Offset, record.From, err), s.commit(ctx))
 		}
 		if err == nil && (len(s.filling.changes) >= s.options.batchRows || len(s.filling.lines) >= batchBytes) {
 			err = s.send(ctx)

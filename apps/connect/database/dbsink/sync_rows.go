@@ -16,12 +16,10 @@ const errLacksColumn = tablesync.Mismatch("its copy lacks a column or the key")
 
 // syncRows has the pending changes of a copy.
 type syncRows struct {
-	target *syncTarget
-	table  *Table
-	stated *tablesync.Shape
-	shapes map[Operation]*Shape
-	// counts has the changes that an ordinary sink would only count. Here each is an error.
-	counts  map[string]int64
+	target  *syncTarget
+	table   *Table
+	stated  *tablesync.Shape
+	shapes  map[Operation]*Shape
 	pending batch
 	// hasFallback reports whether a column gets another type after a misfit.
 	hasFallback func(*tablesync.Column) bool
@@ -35,7 +33,7 @@ type syncRows struct {
 
 func newSyncRows(c *syncCopy, t *Table, stated *tablesync.Shape) *syncRows {
 	s := c.target
-	w := &syncRows{target: s, table: t, stated: stated, shapes: map[Operation]*Shape{}, counts: map[string]int64{},
+	w := &syncRows{target: s, table: t, stated: stated, shapes: map[Operation]*Shape{},
 		asBytes: map[string]bool{}, lacksKey: c.lacksKey(t)}
 	w.hasFallback = func(column *tablesync.Column) bool {
 		return c.fallsBackToBytes(column, stated) || s.textType(*column, stated) != s.columnType(column, stated)
@@ -223,17 +221,16 @@ func (w *syncRows) encode(sh *Shape, record *connect.Record, r *Row) (change, er
 	e.IsEvent = true
 	e.IsCaptured = true
 	e.record = record
-	e.Counts = w.counts
 	if used := len(w.pending.lines); used >= linesBytes && cap(w.pending.lines)-used < linesBytes/16 {
 		w.pending.lines = make([]byte, 0, 2*linesBytes) // the earlier lines need no copy
 	}
 	lines, keyBytes, err := sh.Writer.AppendLine(w.pending.lines, e, r)
-	isApproximate := slices.ContainsFunc(r.Fields, func(f Field) bool { return f.IsApproximate })
-	if err == nil && (len(w.counts) > 0 || isApproximate) {
+	// A sync accepts no loss.
+	if err == nil && slices.ContainsFunc(r.Fields, func(f Field) bool { return f.IsApproximate || f.loss != nil }) {
 		err = ErrChanged
 	}
 	if err != nil {
-		clear(w.counts)
+		r.forgetLosses()
 		return change{}, err
 	}
 	c := change{shape: sh, line: lines[len(w.pending.lines):], keyBytes: keyBytes, isUpdate: r.Change.Op == cdc.Update,

@@ -3,6 +3,8 @@ package dbsink
 import (
 	"slices"
 
+	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
+	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -24,10 +26,41 @@ func (o *Options) appliesTombstone(r *Row, record *connect.Record) bool {
 	return o.keyMode == "" || o.keyMode == "record_key"
 }
 
-// skip counts a record that the settings leave out.
-func (s *Sink) skip(record *connect.Record) {
-	s.Counts["skipped"]++
-	if s.options.deletes != "false" {
+// Java's classes leave out deletes and truncates by default, and insert updates. Applying them
+// could empty an archive, so the user has to choose.
+var (
+	lossDelete = connect.Loss{Cause: "a deleted row would stay in the table",
+		Remedy: "set delete.enabled=true and pk.mode=record_key", Consent: "delete.enabled=false"}
+	lossTruncate = connect.Loss{Cause: "the rows before a truncate would stay in the table",
+		Remedy: "set truncate.enabled=true", Consent: "truncate.enabled=false"}
+	lossUpdate = connect.Loss{Cause: "an update would be inserted beside the old row",
+		Remedy: "set insert.mode=upsert and pk.mode=record_key", Consent: "insert.mode=insert"}
+)
+
+// skip counts a record that the settings leave out, unless only a default does so.
+func (s *Sink) skip(record *connect.Record) (err error) {
+	o, r := s.options, &s.row
+	switch {
+	case r.Change.Op == cdc.Truncate && !o.hasChosenTruncates:
+		err = s.checkLoss(record, "", lossTruncate)
+	case o.deletes != "false":
 		s.task.Ignore(record)
+	case !o.hasChosenDeletes && (r.Change.Op == cdc.Delete || (r.isTombstone && record.Key.Value != nil)):
+		err = s.checkLoss(record, "", lossDelete)
 	}
+	if err == nil {
+		s.Counts["skipped"]++
+	}
+	return err
+}
+
+// checkUpdate asks about an update that only a default turns into an insert.
+func (s *Sink) checkUpdate(record *connect.Record, r *Row) error {
+	if o := s.options; o.insertMode != "insert" || o.hasChosenInserts || !o.readsEvents {
+		return nil
+	}
+	if r.Change.Op == cdc.Update || convert.TextField(r.value, "__op") == cdc.Update {
+		return s.checkLoss(record, "", lossUpdate)
+	}
+	return nil
 }

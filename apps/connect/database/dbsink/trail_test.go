@@ -47,7 +47,7 @@ func testRenamedSink(db database) {
 
 	db.run("CREATE TABLE other AS SELECT * FROM t")
 	db.named("elsewhere", 0, "").open("t", "table.name.format=other").insert().wantStatus("")
-	db.named("java", 2, "").open("t", confluent).insert().wantDetail("repeated rows", `"new"`)
+	db.named("java", 2, "").open("t", confluent).wantStop("troupe group seek g t:0=3")
 	db.named("twice", 2, "").open("t", "rename.check=false").insert().insert().wantStatus("")
 	db.named("new", 3, "set").open("t").insert().wantStatus("")
 }

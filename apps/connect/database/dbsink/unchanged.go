@@ -33,19 +33,22 @@ func hasPlaceholder(d connect.Data) (has bool) {
 }
 
 // markInserted gives the unchanged values of an insert the placeholder, or NULL if their columns
-// cannot hold it, and reports them.
-func (s *Sink) markInserted(record *connect.Record, sh *Shape, r *Row) {
+// cannot hold it, unless that loss stops the task.
+func (s *Sink) markInserted(record *connect.Record, sh *Shape, r *Row) error {
 	for i := range r.Fields {
 		f := &r.Fields[i]
 		if !f.isUnchanged {
 			continue
 		}
-		s.inexact.NoteUnchanged(&s.task.Task, record, f.Name)
+		if err := (cdc.Inexact{}).NoteUnchanged(&s.task.Task, record, f.Name); err != nil {
+			return err
+		}
 		f.Value = nil
 		if text := sh.Writer.StandIn(i); text != nil {
 			f.Exact = text
 		}
 	}
+	return nil
 }
 
 // insertIncomplete handles the refusal of a change. A create that lacks the values of a row which
@@ -54,16 +57,24 @@ func (s *Sink) insertIncomplete(ctx context.Context, c change, refusal error) er
 	if !errors.Is(refusal, ErrNoRow) || !c.isCreate {
 		return refusal
 	}
-	c.shape = c.shape.Writer.Incomplete()
-	err := s.apply(ctx, []change{c})
-	if err == nil {
-		s.reportIncomplete(c.record)
+	if err := s.checkIncomplete(c.record); err != nil {
+		return errors.Join(err, s.commitApplied(ctx))
 	}
-	return err
+	c.shape = c.shape.Writer.Incomplete()
+	return s.apply(ctx, []change{c})
 }
 
-func (s *Sink) reportIncomplete(record *connect.Record) {
-	s.Counts["incomplete"]++
-	s.task.Log.Warn("a new row lacks its long values: set REPLICA IDENTITY FULL in the source",
-		"topic", record.From.Topic, "partition", record.From.Number, "offset", record.Offset)
+// checkIncomplete asks about a new row without its long values. Troupe's source leaves them out
+// only if its row is gone, so a delete follows.
+func (s *Sink) checkIncomplete(record *connect.Record) error {
+	c := cdc.Parse(record)
+	if c.IsOwn() && c.MayBeNew() && s.options.deletes != "false" {
+		return nil
+	}
+	loss := connect.Loss{Cause: "a new row lacks its unchanged long values",
+		Remedy: "give the source's table REPLICA IDENTITY FULL for later changes"}
+	if !c.MayBeNew() {
+		loss.Consent = "trust.tables=true"
+	}
+	return s.checkLoss(record, "", loss)
 }

@@ -10,7 +10,8 @@ import (
 func (o *Options) findOffsetsRemedy(ctx context.Context, db Database) (string, error) {
 	remedy, err := db.FindMissingRights(ctx, o.OffsetsTable, true, "SELECT", "INSERT", "UPDATE", "DELETE")
 	if remedy != "" {
-		remedy += "; for the offsets, an administrator can run " + db.OffsetsSQL()
+		remedy += "; offsets.table.optional=true accepts repeated rows after a crash; " +
+			"for the offsets, an administrator can run " + db.OffsetsSQL()
 	}
 	return remedy, err
 }

@@ -16,8 +16,6 @@ import (
 type Encoding struct {
 	Modes
 	Conversions
-	// Counts, unless it is nil, has the counters of the task's status.
-	Counts map[string]int64
 	// IsEvent is set for a change event with its envelope.
 	IsEvent bool
 	// IsCaptured is also set for a flattened event, and for the tombstone of one. A value without a

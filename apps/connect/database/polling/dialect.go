@@ -34,8 +34,8 @@ type Database interface {
 	// CheckUnlisted fails if a name of table.whitelist may be hidden from Tables for lack of a right.
 	CheckUnlisted(ctx context.Context, name string) error
 	// Transactions lists the open ones of other sessions that have written or are writing. With
-	// withReaders it adds those whose later rows would get the time of their start. It runs outside a
-	// transaction, and can return a *[HiddenError].
+	// withReaders it adds those whose later rows would get the time of their start. It runs outside
+	// a transaction, and can return a *[HiddenError].
 	Transactions(ctx context.Context, withReaders bool) ([]Transaction, error)
 	// Begin starts a read-only transaction with one snapshot, and returns the database's time in the
 	// zone of the session.
@@ -140,8 +140,8 @@ type Column struct {
 	Kind Kind
 	// Index is its place in a row, for the dialect's own use.
 	Index int
-	// Precision is 0 for a Numeric that has none. For Bits it is their number. The Scale of a Time or
-	// Timestamp is the number of digits in the fraction of its second.
+	// Precision is 0 for a Numeric that has none. For Bits it is their number. The Scale of a Time
+	// or Timestamp is the number of digits in the fraction of its second.
 	Precision, Scale int
 	// HasZone is set if the values are instants. Other times are wall-clock times, held in UTC.
 	HasZone bool

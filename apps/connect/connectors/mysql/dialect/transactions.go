@@ -40,7 +40,7 @@ func (db *database) Transactions(ctx context.Context, _ bool) ([]polling.Transac
 		return nil, &polling.HiddenError{Cause: "a replica does not show the open transactions of its primary",
 			Remedy: "poll the primary"}
 	}
-	// information_schema.innodb_trx is a cache, which is not refreshed while it has frequent readers.
+	// The view innodb_trx is a cache, which is not refreshed while it has frequent readers.
 	status, err := db.conn.QueryRow(ctx, "SHOW ENGINE INNODB STATUS")
 	switch {
 	case mysql.IsDenied(err):

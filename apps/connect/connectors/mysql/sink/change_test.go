@@ -37,7 +37,7 @@ func testUnchangedValues(f *fixture) {
 		return r
 	}
 	f.db.Run("CREATE TABLE t (id int PRIMARY KEY, v int, body text NOT NULL)")
-	k := f.open("t")
+	k := f.open("t", "accept.loss=t")
 	k.write(event("c", 1, `,"v":1,"body":"long"`), event("u", 1, unchanged), with(event("d", 1, ""), "newkey", "2"),
 		with(event("c", 2, unchanged), "oldkey", "1"), with(event("c", 4, unchanged), "oldkey", "3"))
 	f.want("SELECT * FROM t", "2|2|long", "4|2|"+cdc.Unavailable)
@@ -89,7 +89,8 @@ func testSecondUniqueKey(f *fixture) {
 	f.want("SELECT * FROM t", "1|3|1", "3|1|3")
 
 	f.db.Run("CREATE TABLE prefixed (id varbinary(9), v int, PRIMARY KEY (id(1)))")
-	f.expect(f.open("prefixed").try(event("c", `"YWE="`, `,"v":1`), event("c", `"YWI="`, `,"v":2`)), "Duplicate")
+	f.expect(f.open("prefixed", usualBytes).try(event("c", `"YWE="`, `,"v":1`), event("c", `"YWI="`, `,"v":2`)),
+		"Duplicate")
 	f.want("SELECT * FROM prefixed", "aa|1")
 }
 
@@ -99,7 +100,7 @@ func testCollations(f *fixture) {
 	f.want("SELECT count(*) FROM made", "3")
 
 	f.db.Run("CREATE TABLE t (id varchar(9) COLLATE latin1_general_ci PRIMARY KEY, v int)")
-	f.open("t", confluent, "insert.mode=upsert", "pk.mode=record_key").write(twins...)
+	f.open("t", confluent, "insert.mode=upsert", "pk.mode=record_key", trustsTables).write(twins...)
 	k := f.open("t")
 	k.write(event("d", `"É"`, ""))
 	f.want("SELECT * FROM t", "é|3")
@@ -121,7 +122,7 @@ func testKeyTypes(f *fixture) {
 	} {
 		name := fmt.Sprint("t", i)
 		f.db.Run("CREATE TABLE " + name + " (id " + c[0] + " PRIMARY KEY, v int UNIQUE)")
-		k := f.open(name)
+		k := f.open(name, usualTimes, usualBytes)
 		k.write(event("c", c[1], `,"v":1`), event("c", c[2], `,"v":2`))
 		k.write(event("u", c[1], `,"v":3`), event("u", c[2], `,"v":4`))
 		k.write(event("d", c[1], ""))
@@ -145,7 +146,8 @@ func testForeignKeys(f *fixture) {
 	f.expect(f.open("child").try(event("c", 1, "")), "session.replication.role")
 	f.expect(f.open("t").try(event("c", 1, "")), "DROP FOREIGN KEY")
 	f.open("child", "session.replication.role=replica").write(event("c", 1, ""), event("c", 2, ""))
-	f.open("t", confluent, "pk.mode=record_key", "delete.enabled=true").write(event("c", 1, ""), event("d", 1, ""))
+	f.open("t", confluent, "pk.mode=record_key", "delete.enabled=true", trustsTables).write(event("c", 1, ""),
+		event("d", 1, ""))
 	f.want("SELECT * FROM child", "2")
 }
 
@@ -153,7 +155,8 @@ func testEngines(f *fixture) {
 	f.db.Run("CREATE TABLE t (n tinyint) ENGINE = MyISAM")
 	records := plain(`{"n":1}`, `{"n":2}`, `{"n":300}`, `{"n":4}`)
 	f.expect(f.open("t").try(records...), "ENGINE = InnoDB")
-	k := f.open("t", confluent)
+	f.expect(f.open("t", confluent).try(records...), "ENGINE = InnoDB")
+	k := f.open("t", confluent, trustsTables)
 	f.expect(k.try(records...), "rejected 1")
 	f.want("SELECT * FROM t", "1", "2", "4")
 	f.expect(errors.New(k.status["table `engines`.`t`"]), "no transactions")

@@ -26,6 +26,8 @@ type database struct {
 	// lock is the literal of the name that the transaction has locked, or empty.
 	lock    string
 	effects map[dbsink.TableName]effects
+	// changesDoubles is set if the server can change the last bits of a double in JSON.
+	changesDoubles bool
 	// buffer is reused for each statement with rows.
 	buffer []byte
 }
@@ -51,6 +53,14 @@ func (db *database) prepareSession(ctx context.Context) error {
 	at := strings.LastIndexByte(row.Text(0), '@')
 	db.account = literal(row.Text(0)[:max(at, 0)]) + "@" + literal(row.Text(0)[at+1:])
 	db.packetMax = int(row.Int(1))
+	if !db.conn.Version.IsMariaDB { // its JSON is text
+		const double = "[0.9999999999999999]"
+		parsed, err := db.queryRow(ctx, "SELECT CAST(CAST('"+double+"' AS JSON) AS CHAR)")
+		if err != nil {
+			return err
+		}
+		db.changesDoubles = parsed.Text(0) != double
+	}
 	o := db.options
 	set := fmt.Sprintf("SET sql_mode = '%s', innodb_lock_wait_timeout = %d, lock_wait_timeout = %[2]d, autocommit = 1, "+
 		"completion_type = 0, sql_safe_updates = 0, unique_checks = 1",

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/big"
 	"regexp"
 	"slices"
 	"strconv"
@@ -22,8 +21,6 @@ import (
 // such values.
 
 var errNoNumber = errors.New("the value is no finite number in the usual spelling")
-
-var errRoundedJSON = fmt.Errorf("%w, since json has doubles where longtext keeps all digits", dbsink.ErrRounded)
 
 // tolerate returns nil for the reason against a value if the server may decide.
 func (e *encoder) tolerate(c *column, reason error) error {
@@ -103,7 +100,7 @@ func (e *encoder) appendNumber(dst []byte, c *column, text []byte) ([]byte, erro
 			return nil, dbsink.ErrRange
 		}
 		if f == 0 && reason == nil {
-			e.Count("rounded")
+			err = e.tolerate(c, dbsink.ErrRounded)
 		} else if reason == nil {
 			err = e.CheckNearest(e.Field.Data, c.floatBits(), e.isKey)
 		}
@@ -232,81 +229,4 @@ func (c *column) integerBits() int {
 		return 64
 	}
 	return 8 * (1 + slices.Index([]string{"tinyint", "smallint", "mediumint", "int"}, c.kind))
-}
-
-// checkJSON refuses a number that MySQL would round. Its JSON has integers of 64 bits and doubles.
-func (e *encoder) checkJSON(text []byte) error {
-	for i, inString := 0, false; i < len(text); i++ {
-		switch b := text[i]; {
-		case b == '\\':
-			i++
-		case b == '"':
-			inString = !inString
-		case !inString && (b == '-' || ('0' <= b && b <= '9')):
-			number := text[i : len(text)-len(bytes.TrimLeft(text[i:], "0123456789+-.eE"))]
-			i += len(number) - 1
-			if err := e.checkJSONNumber(number); err != nil {
-				return err
-			}
-		}
-	}
-	if repeatsName(text) {
-		e.Count("coerced")
-	}
-	return nil
-}
-
-// repeatsName reports whether a JSON object has a name twice. The server keeps only the last value.
-func repeatsName(text []byte) bool {
-	type member struct {
-		object int
-		name   string
-	}
-	var quoted []byte
-	seen, open := map[member]bool{}, make([]int, 1, 8)
-	for i := 0; i < len(text); i++ {
-		switch start := i; text[i] {
-		case '{':
-			open = append(open, i)
-		case '}':
-			open = open[:max(len(open)-1, 1)]
-		case '"':
-			for i++; i < len(text) && text[i] != '"'; i++ {
-				if text[i] == '\\' {
-					i++
-				}
-			}
-			quoted = text[start:min(i+1, len(text))]
-		case ':':
-			m := member{open[len(open)-1], string(bytes.Trim(quoted, `"`))}
-			if strings.Contains(m.name, `\`) {
-				var name string
-				_ = json.Unmarshal(quoted, &name) // the server refuses malformed JSON
-				m.name = name
-			}
-			if seen[m] {
-				return true
-			}
-			seen[m] = true
-		}
-	}
-	return false
-}
-
-// checkJSONNumber only counts a double whose last bits MySQL's parser can change, since most
-// computed doubles are such.
-func (e *encoder) checkJSONNumber(number []byte) error {
-	const exactDigitsMax, exactPowerMax, printedDigitsMax = 15, 22, 17
-	digits, power := dbsink.SplitNumber(make([]byte, 0, 40), number)
-	if len(digits) <= exactDigitsMax && max(power, -power) <= exactPowerMax {
-		return nil
-	}
-	if n, isWhole := new(big.Int).SetString(string(number), 10); isWhole && (n.IsInt64() || n.IsUint64()) {
-		return nil
-	}
-	if len(digits) > printedDigitsMax || dbsink.CheckFloat(number, 64) != nil {
-		return errRoundedJSON
-	}
-	e.Count("coerced")
-	return nil
 }

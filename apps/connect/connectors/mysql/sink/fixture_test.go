@@ -21,10 +21,13 @@ import (
 )
 
 const (
-	confluent = "connector.class=io.confluent.connect.jdbc.JdbcSinkConnector"
-	aiven     = "connector.class=io.aiven.connect.jdbc.JdbcSinkConnector"
-	debezium  = "connector.class=io.debezium.connector.jdbc.JdbcSinkConnector"
-	evolves   = "schema.evolution=basic"
+	confluent    = "connector.class=io.confluent.connect.jdbc.JdbcSinkConnector"
+	aiven        = "connector.class=io.aiven.connect.jdbc.JdbcSinkConnector"
+	debezium     = "connector.class=io.debezium.connector.jdbc.JdbcSinkConnector"
+	trustsTables = "trust.tables=true"
+	// These name the default modes of a source whose events have no schemas.
+	usualTimes, usualBytes = "time.precision.mode=adaptive_time_microseconds", "binary.handling.mode=bytes"
+	evolves                = "schema.evolution=basic"
 )
 
 func TestMySQL(t *testing.T) { runAll(t, servers.StartMySQL) }
@@ -105,11 +108,14 @@ func (f *fixture) newTask(topic string, settings ...string) *task {
 		}
 	}
 	given["topics"] = topic
-	config, err := class.NewConfig(append(connector.Settings, connect.Ignored("connector.class", "topics")...), given)
+	config, err := class.NewConfig(append(connector.Settings,
+		connect.Ignored("connector.class", "topics", connect.AcceptLossSetting)...), given)
 	f.expect(err, "")
 	k := &task{f: f, from: connect.Partition{Topic: topic}, status: map[string]string{}}
 	k.Task = connect.Task{Name: rand.Text(), Config: config, Log: slog.New(slog.DiscardHandler),
 		Report: func(name, value string) { k.status[name] = value }}
+	k.Losses, err = connect.NewLosses(config)
+	f.expect(err, "")
 	k.Partitions = map[string]int32{topic: 1}
 	k.Commit = func(context.Context, connect.Checkpoints) error { return nil }
 	k.Rewind = k.Commit

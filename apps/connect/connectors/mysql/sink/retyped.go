@@ -9,7 +9,7 @@ import (
 )
 
 // checkSpelling judges a captured text that fits its column, but may come back in another spelling.
-// It only counts the text if the user can have chosen the column in order to parse such texts.
+// That is no bad record if the user can have chosen the column in order to parse such texts.
 func (e *encoder) checkSpelling(c *column, text string) error {
 	if !e.IsSourceText(e.schema, c.family == exactFamily || c.family == floatFamily) {
 		return nil
@@ -37,7 +37,7 @@ func (e *encoder) checkSpelling(c *column, text string) error {
 	case e.FollowsTypes && !mayBeChosen:
 		return dbsink.ErrChanged
 	default:
-		e.Count("coerced")
+		e.Coerce(dbsink.LossRespelled)
 	}
 	return nil
 }
@@ -62,7 +62,7 @@ func (e *encoder) retypeRemedy(t *table, c *column, m *dbsink.Misfit) string {
 	}
 	remedy += ", run " + alter + advised
 	if c.family == floatFamily || (advised == "longtext" && c.collation == "") {
-		remedy += ", and if the status has counted rounded or coerced values, have the table read again"
+		remedy += ", and if changed values were accepted, have the table read again"
 	}
 	return remedy
 }

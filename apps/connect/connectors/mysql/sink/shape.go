@@ -71,7 +71,8 @@ func (c *column) hasSpellings() bool {
 func (s *shape) key() []*column { return s.columns[:s.Keys] }
 
 func (s *shape) AppendLine(dst []byte, encoding dbsink.Encoding, r *dbsink.Row) (_ []byte, keyBytes int, err error) {
-	e, start := encoder{Encoding: encoding, hasServerZone: s.table.isTrusted}, len(dst)
+	e := encoder{Encoding: encoding, hasServerZone: s.table.isTrusted, changesDoubles: s.table.changesDoubles}
+	start := len(dst)
 	for i, c := range s.slots {
 		if c == nil {
 			continue

@@ -114,7 +114,8 @@ func testCreatingTogether(f *fixture) {
 func testRights(f *fixture) {
 	const guest = "connection.user=guest"
 	f.db.Run("CREATE TABLE t (id int PRIMARY KEY)", "CREATE USER guest", "GRANT INSERT ON t TO guest")
-	java := f.open("t", guest, confluent)
+	f.expect(f.newTask("t", guest, confluent).check(), "offsets.table.optional=true")
+	java := f.open("t", guest, confluent, "offsets.table.optional=true")
 	f.expect(java.check(), "")
 	java.write(event("c", 1, ""))
 	f.runRemedy(errors.New(java.status["at least once"]), "CREATE TABLE")

@@ -28,6 +28,8 @@ type table struct {
 	isOrdered bool
 	// isTrusted is [dbsink.Options.TrustsTables].
 	isTrusted bool
+	// changesDoubles is copied from the database.
+	changesDoubles bool
 }
 
 type index struct {
@@ -112,7 +114,8 @@ func (db *database) describe(ctx context.Context, name dbsink.TableName) (*table
 	if name.Schema == "" {
 		return nil, fmt.Errorf("the table %s has no database: end connection.url with /DATABASE, or write DATABASE.TABLE", name)
 	}
-	t := &table{byName: map[string]*column{}, indexes: map[string]*index{}, isTrusted: db.options.TrustsTables}
+	t := &table{byName: map[string]*column{}, indexes: map[string]*index{}, isTrusted: db.options.TrustsTables,
+		changesDoubles: db.changesDoubles}
 	var found [3][]mysql.Row
 	for i, format := range []string{
 		`SELECT table_schema, table_name, table_type, (SELECT transactions FROM information_schema.engines e

@@ -119,8 +119,6 @@ func debeziumType(s *connect.Schema, isKey bool) string {
 	switch allowed := s.Parameters["allowed"]; {
 	case s.Name == connect.DecimalName:
 		return decimalType(s, cmp.Or(parameter(s, "connect.decimal.precision"), precisionDefault))
-	case s.Name == cdc.VariableDecimalName:
-		return "double"
 	case s.Name == cdc.EnumName && allowed != "":
 		return "enum" + labelList(allowed)
 	case s.Name == setName && allowed != "":

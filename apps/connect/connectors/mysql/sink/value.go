@@ -48,7 +48,9 @@ type encoder struct {
 	dbsink.Encoding
 	// hasServerZone is set if the session's time zone is the server's instead of UTC.
 	hasServerZone bool
-	isKey         bool
+	// changesDoubles is copied from the database.
+	changesDoubles bool
+	isKey          bool
 	// isCondition is set for a key that only finds a row.
 	isCondition bool
 	// schema is that of the present field.
@@ -85,16 +87,16 @@ func (e *encoder) appendField(dst []byte, c *column, f *dbsink.Field) (_ []byte,
 	return append(dst[:start], dst[end:]...), nil
 }
 
-// takesExact reports whether the source's own text replaces a value. Java's sinks would not see it,
-// and that of another database only shows what a null stands for.
+// takesExact reports whether the source's own text replaces a value. The text of another database
+// only shows what a null stands for.
 func (e *encoder) takesExact(c *column, f *dbsink.Field) bool {
 	switch {
 	case c.family == textFamily, c.family == bytesFamily:
 		return f.Value == nil
 	case c.kind == "bigint" && c.isUnsigned && cdc.IsUnsigned(f.Data, f.Exact):
 		return true
-	case e.Defers(f.Schema):
-		e.Count("coerced")
+	case e.Types == dbsink.ConnectTypes && c.family != timeFamily &&
+		strings.HasPrefix(dbsink.LogicalName(f.Schema), "io.debezium.time."): // the column has the field's number
 		return false
 	}
 	return f.Value == nil || e.IsFromMySQL()
@@ -137,7 +139,7 @@ func (e *encoder) appendText(dst []byte, c *column, d connect.Data) ([]byte, err
 	}
 	switch v := d.Value.(type) {
 	case bool:
-		if c.family == textFamily && !e.Defers(d.Schema) {
+		if c.family == textFamily && (!e.WritesBooleansAsBits || d.Schema == nil) {
 			return strconv.AppendBool(dst, v), nil
 		}
 		return dbsink.AppendBit(dst, v), nil

@@ -52,7 +52,7 @@ func testValues(f *fixture) {
 		cases = append(cases, []string{"vector(2)", `[1,0.5]`, "0000803F0000003F", "hex(@)"})
 	}
 	f.createColumns(cases)
-	k := f.open("t")
+	k := f.open("t", usualTimes, usualBytes)
 	for i, c := range cases {
 		name := fmt.Sprint("c", i)
 		k.write(event("u", 1, fmt.Sprintf(",%q:%s", name, c[1])))
@@ -112,7 +112,7 @@ func testCreatedTypes(f *fixture) {
 		typed(connect.TypeString, cdc.EnumName, "a,b", `allowed=x'),a\,b`),
 		typed(connect.TypeBytes, cdc.BitsName, []byte{65}, "length=7"),
 		typed(connect.TypeInt32, yearName, int32(2006)), seven)
-	const raw = "k|v|b|2.5|1970-01-01 00:00:00.001|1|2024-01-01T00:00:00Z|a,b|A|2006|7"
+	const raw = "k|v|b|2.5|1970-01-01 00:00:00.001|1|2024-01-01T00:00:00Z|a,b|A|2006|NULL"
 	for name, c := range map[string][3]string{
 		"own": {evolves,
 			"varchar(768) longtext longblob decimal(65,1) datetime(6) date datetime(6) longtext bit(7) year int",
@@ -134,7 +134,8 @@ func testCreatedTypes(f *fixture) {
 
 func testJavaValues(f *fixture) {
 	f.db.Run("CREATE TABLE t (c0 int AUTO_INCREMENT PRIMARY KEY, c1 varchar(2), c2 int, c3 int, c4 date, c5 datetime)")
-	k := f.open("t", confluent, "insert.mode=upsert", "pk.mode=record_value", "pk.fields=c0", "db.timezone=Asia/Seoul")
+	k := f.open("t", confluent, "insert.mode=upsert", "pk.mode=record_value", "pk.fields=c0", "db.timezone=Asia/Seoul",
+		"round.values=true", "trust.values=true", trustsTables)
 	r := flattened(typed(connect.TypeInt32, "", nil), connect.String("ab "), connect.String("007"),
 		typed(connect.TypeFloat64, "", 2.5), connect.String("2024/3/25"),
 		typed(connect.TypeInt64, connect.TimestampName, int64(1400)))
@@ -144,6 +145,10 @@ func testJavaValues(f *fixture) {
 		"rejected 2")
 	f.open("t", "rename.check=false").write(plain(`{"c0":0}`)...)
 	f.want("SELECT min(c0) FROM t", "0")
+
+	f.db.Run("CREATE TABLE flags (c0 text)")
+	f.open("flags", confluent).write(flattened(typed(connect.TypeBoolean, "", true)))
+	f.want("SELECT * FROM flags", "1")
 }
 
 func testNames(f *fixture) {

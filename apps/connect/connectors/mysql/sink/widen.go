@@ -72,7 +72,6 @@ func (c *column) widerTypes(f *dbsink.Field) (all []*column) {
 func (e *encoder) misfit(t *table, c *column, f *dbsink.Field, reason error) error {
 	m := &dbsink.Misfit{Column: c.name, Type: c.typeSQL, Reason: reason, Field: f}
 	trial := *e
-	trial.Counts = nil
 	for _, wider := range c.widerTypes(f) {
 		if _, err := trial.appendField(nil, wider, f); err == nil {
 			m.Wider = wider.typeSQL

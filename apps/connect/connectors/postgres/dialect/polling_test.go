@@ -21,9 +21,11 @@ func testTypes(f *fixture) {
 	for _, c := range [][4]string{
 		{confluent, "", "1::int2, 2, 3::int8, 0.1::real, '-1234.5'::money, true, 1::bit",
 			"int16 1;int32 2;int64 3;float32 0.1;float64 -1234.5;boolean true;boolean true"},
-		{confluent, "other.columns=skip", `'ok'::mood, '{}'::jsonb, ''::bytea, NULL::uuid, ARRAY[1], '1 day'::interval`, `string "ok";string "{}";bytes "";string null`},
+		{confluent, "other.columns=skip", `'ok'::mood, '{}'::jsonb, ''::bytea, NULL::uuid, ARRAY[1], '1 day'::interval`,
+			`string "ok";string "{}";bytes "";string null`},
 		{own, "", "ARRAY[1], '1 day'::interval, B'101', '0001-01-01'::date", `string "{1}";string "P1D";string "101";int32Date -719162`},
-		{confluent, "timestamp.granularity=connect_logical", "'0001-01-01'::date, '24:00'::time, '01:00+02'::timetz, " + at,
+		{confluent, "timestamp.granularity=connect_logical",
+			"'0001-01-01'::date, '24:00'::time, '01:00+02'::timetz, " + at,
 			"int32Date -719164;int32Time 86400000;int32Time 82800000;int64Timestamp 1234"},
 		{own, "", "'infinity'::timestamptz, '0001-12-31 BC'::date, 1.50",
 			`int64MicroTimestamp 9223372036825200000;int32Date -719163;string "1.50"`},
@@ -132,8 +134,8 @@ func testJavaOffsets(f *fixture) {
 	const offset = `[{"partition":%s,"offset":{"incrementing":%d,"timestamp":1234,"timestamp_nanos":234567000}}]`
 	const usual = `{"protocol":"1","table":"java.t"}`
 	f.Equal(f.JSON(f.Batch(confluent, byBoth, timeColumn).Offsets), fmt.Sprintf(offset, usual, 3))
-	for partition, query := range map[string]string{usual: "", `{"protocol":"1","table":"java.java.t"}`: "", `{"table":"t"}`: "",
-		`{"query":"query"}`: "TABLE t"} {
+	for partition, query := range map[string]string{usual: "", `{"protocol":"1","table":"java.java.t"}`: "",
+		`{"table":"t"}`: "", `{"query":"query"}`: "TABLE t"} {
 		clear(f.Offsets)
 		f.Commit(fmt.Sprintf(offset, partition, 1))
 		f.Equal(f.JSON(f.WantIDs("2 3", confluent, byBoth, timeColumn, "query="+query).Offsets),

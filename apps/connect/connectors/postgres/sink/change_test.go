@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-broker/troupe/apps/connect/database/dbsink"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -79,7 +78,7 @@ func testSpecialColumns(f *fixture) {
 func testPlaceholders(f *fixture) {
 	f.exec("CREATE TABLE t (id int PRIMARY KEY, v int, body text NOT NULL, image bytea, ints int[])")
 	const rest = `,"body":` + unchanged + `,"image":"X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==","ints":null`
-	d := f.open("t")
+	d := f.open("t", "binary.handling.mode=bytes")
 	d.write(event("c", 1, `"v":1,"body":"long","image":"AQ==","ints":[1]`), event("u", 1, `"v":2`+rest, "__troupe.unchanged.ints="))
 	f.want("TABLE t", `1|2|long|\x01|{1}`)
 	d.write(event("d", 1, "", `__debezium.newkey={"id":2}`))
@@ -95,13 +94,12 @@ func testPlaceholders(f *fixture) {
 
 func testInsertedPlaceholders(f *fixture) {
 	f.exec("CREATE TABLE t (id int, a text, b jsonb, c int[], d int[] NOT NULL)")
-	d, details := f.open("t", "insert.mode=insert", "pk.mode=none"), map[string]string{}
-	d.task.Report = func(name, value string) { details[name] = value }
-	d.write(event("u", 1, `"a":`+unchanged+`,"b":`+unchanged+`,"c":[95],"d":null`, "__troupe.unchanged.c=", "__troupe.unchanged.d="))
+	update := event("u", 1, `"a":`+unchanged+`,"b":`+unchanged+`,"c":[95],"d":null`, "__troupe.unchanged.c=",
+		"__troupe.unchanged.d=")
+	f.open("t", "insert.mode=insert", "pk.mode=none").wantFailure("t.a: an unchanged long value", update)
+	d := f.open("t", "insert.mode=insert", "pk.mode=none", "accept.loss=t.[a-d]")
+	d.write(update)
 	f.want("TABLE t", "1|__debezium_unavailable_value|"+unchanged+"|NULL|{}")
-	if got := details["inexact columns"]; !strings.HasPrefix(got, "4 columns: t a (an unchanged") {
-		f.Errorf("the status has %q", got)
-	}
 	d.wantRejected(plain(`{"id":"","d":[]}`), `the column "id"`)
 }
 
@@ -116,15 +114,19 @@ func testLiteralPlaceholders(f *fixture) {
 func testIncomplete(f *fixture) {
 	f.exec("CREATE TABLE t (id int PRIMARY KEY, v int, a text, b text NOT NULL, c jsonb NOT NULL DEFAULT '1')")
 	const lacking, old = `"v":1,"a":` + unchanged + `,"b":` + unchanged + `,"c":` + unchanged, `__debezium.oldkey={"id":1}`
-	d := f.open("t")
+	for partitions := range int32(2) {
+		d := f.open("t")
+		d.task.Partitions["t"] += partitions
+		d.wantFailure("a new row lacks its unchanged long values", event("c", 2, lacking, old))
+	}
+	f.want("TABLE t", "")
+	d := f.open("t", "accept.loss=t")
 	d.write(event("d", 1, "", `__debezium.newkey={"id":2}`), event("c", 2, lacking, old))
 	d.task.Partitions["t"] = 2
 	d.write(event("c", 3, lacking, old), event("c", 4, `"v":1,"a":"read","b":"again"`, old))
 	f.want("TABLE t ORDER BY id", "2|1|NULL|__debezium_unavailable_value|1;3|1|NULL|__debezium_unavailable_value|1;4|1|read|again|1")
 	d.write(event("c", 5, `"v":1,"b":null`, "__troupe.unchanged.b="))
-	if got := d.Sink.(*dbsink.Sink).Counts["incomplete"]; got != 3 {
-		f.Errorf("%d rows are incomplete, want 3", got)
-	}
+	f.want("SELECT b FROM t WHERE id = 5", "__debezium_unavailable_value")
 }
 
 func testIdentities(f *fixture) {

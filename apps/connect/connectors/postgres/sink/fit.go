@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/database/dbsink"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -135,7 +136,7 @@ func (c *column) fitInteger(dst []byte, start int) ([]byte, error) {
 
 // scale returns that with which the source writes a decimal column.
 func (e encoder) scale(c *column) (scale int, ok bool) {
-	if c.kind != "money" || e.Assumes(e.MoneyDigits) {
+	if c.kind != "money" || e.Assumes(cdc.MoneyDigits, e.MoneyDigits) {
 		return c.scale()
 	}
 	if digits, err := strconv.ParseUint(e.MoneyDigits, 10, 5); err == nil {

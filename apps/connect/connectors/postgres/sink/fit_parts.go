@@ -84,13 +84,16 @@ func (c *column) checkIntervalFields(text []byte) error {
 	return nil
 }
 
-// checkPoint refuses an object with further fields. A geometry's SRID is only counted, since the
-// coordinates stay and the sink itself creates such columns.
+var lossSRID = &connect.Loss{Cause: "a column of the type point has no SRID",
+	Remedy: "give the column the type jsonb or geometry"}
+
+// checkPoint refuses an object with further fields. A geometry's SRID makes no record bad, since
+// the coordinates stay.
 func (e encoder) checkPoint(d connect.Data) error {
 	for name, field := range convert.Fields(d) {
 		switch srid, _ := convert.Int64(field.Value); {
 		case name == "srid" && srid != 0:
-			e.Count("coerced")
+			e.Coerce(lossSRID)
 		case name != "x" && name != "y" && name != "wkb" && name != "srid" && field.Value != nil:
 			return e.Tolerate(d.Schema, dbsink.ErrCut, e.isKey, false)
 		}

@@ -25,6 +25,12 @@ const (
 	aivenClass     = "io.aiven.connect.jdbc.JdbcSinkConnector"
 )
 
+// trusting leaves values and tables to the database, as Java's sinks do.
+var trusting = []string{"round.values=true", "trust.values=true", "trust.tables=true"}
+
+// usualModes names the default modes of a source whose events have no schemas.
+var usualModes = []string{"time.precision.mode=adaptive", "binary.handling.mode=bytes", "money.fraction.digits=2"}
+
 // TestPostgres runs all tests that need a server on one, each in a schema of its own.
 func TestPostgres(t *testing.T) {
 	server := servers.StartPostgres(t)
@@ -127,6 +133,7 @@ func (f *fixture) wantColumns(table, want string) {
 func (f *fixture) task(name string, given ...string) connect.Task {
 	f.Helper()
 	all := append(Connector().Settings, connect.Ignored("connector.class", "topics", "transforms*", "errors.*")...)
+	all = append(all, connect.Setting{Name: connect.AcceptLossSetting})
 	newConfig := connect.NewConfig
 	for _, class := range Connector().Java {
 		if class.Name == f.javaClass {
@@ -135,8 +142,10 @@ func (f *fixture) task(name string, given ...string) connect.Task {
 	}
 	config, err := newConfig(all, connecttest.Settings(append([]string{"connection.url=" + f.url}, given...)...))
 	f.must(err)
+	losses, err := connect.NewLosses(config)
+	f.must(err)
 	return connect.Task{Group: "group", Cluster: f.cluster, Name: name, Count: 1, Config: config, Log: slog.New(slog.DiscardHandler),
-		Report: func(_, _ string) {}}
+		Report: func(_, _ string) {}, Losses: losses}
 }
 
 // source returns the settings for the capture of the table t, with a name for topics and slot.

@@ -28,9 +28,12 @@ func testJavaDefaults(f *fixture) {
 		archive, log := fmt.Sprint("archive", i), fmt.Sprint("log", i)
 		f.exec("CREATE TABLE " + archive + " (id int PRIMARY KEY, a int); CREATE TABLE " + log + " (id int, a int)")
 		changes := []connect.Record{event("c", 1, `"a":1`), event("u", 1, `"a":2`), event("d", 1, ""), tombstone(1), event("t", 0, "")}
-		f.openAs(class, archive, "insert.mode=upsert", "pk.mode=record_key").write(changes...)
+		f.openAs(class, "tombstones", "table.name.format="+archive).wantFailure("delete.enabled", tombstone(1))
+		const keepsDeleted, keepsTruncated = "delete.enabled=false", "truncate.enabled=false"
+		f.openAs(class, archive, "insert.mode=upsert", "pk.mode=record_key", keepsDeleted, keepsTruncated).write(
+			changes...)
 		f.want("TABLE "+archive, "1|2")
-		f.openAs(class, log).write(changes...)
+		f.openAs(class, log, "insert.mode=insert", keepsDeleted, keepsTruncated).write(changes...)
 		f.want("TABLE "+log, "1|1;1|2")
 		f.openAs(class, archive+"_deletes", "table.name.format="+archive, "pk.mode=record_key", "delete.enabled=true").write(tombstone(1))
 		f.want("TABLE "+archive, "")
@@ -50,7 +53,7 @@ func testJavaTypes(f *fixture) {
 
 	f.openAs(confluentClass, "c", settings...).write(row)
 	f.wantColumns("c", "at bigint, id integer, day integer, clock bigint, zoned text, span bigint, u text, j text, price numeric, bits bytea, note text")
-	f.want("TABLE c", "1000001|1|1|5|2024-01-01T00:00:00Z|1000000|"+uuid+`|{}|1.50|\x05|it's`)
+	f.want("TABLE c", "1000001|1|1|5|2024-01-01T00:00:00Z|1000000|"+uuid+`|{}|1.50|\x05|NULL`)
 
 	f.openAs(debeziumClass, "d", settings...).write(row)
 	f.wantColumns("d", "id integer, at timestamp(6) without time zone, day date, clock time(6) without time zone, zoned timestamp(6) with time zone, "+
@@ -66,9 +69,9 @@ func testJavaValues(f *fixture) {
 		CREATE TABLE z (at timestamp, zoned timestamptz, clock time, old date, listed timestamp)`)
 	instant := "|int64|" + connect.TimestampName + "||1600"
 	precise := flattened("n|double|||1.26", "x|double|||0.123456789012", "at"+instant, "day"+instant)
-	f.openAs(confluentClass, "r").write(precise)
+	f.openAs(confluentClass, "r", "round.values=true").write(precise)
 	f.want("TABLE r", "1.3|0.12345679|1970-01-01 00:00:02|1970-01-01")
-	f.openAs(confluentClass, "strict", "table.name.format=r", "round.values=false").wantRejected(precise, "rounded")
+	f.openAs(confluentClass, "strict", "table.name.format=r").wantRejected(precise, "rounded")
 
 	f.openAs(confluentClass, "z", "db.timezone=Asia/Seoul", "timestamp.fields.list=listed").write(flattened("at"+instant, "zoned"+instant,
 		"clock|int32|"+connect.TimeName+"||82800000", "old|int32|"+connect.DateName+"||-719164", `listed|string|||"7"`))

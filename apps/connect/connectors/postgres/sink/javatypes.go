@@ -73,8 +73,6 @@ func debeziumType(s *connect.Schema) string {
 	switch own, length := schemaType(s), number(sourceColumn+"length"); {
 	case s.Name == connect.DecimalName:
 		return fmt.Sprintf("numeric(%d,%d)", cmp.Or(number("connect.decimal.precision"), precisionDefault), max(number("scale"), 0))
-	case s.Name == cdc.VariableDecimalName:
-		return "double precision"
 	case s.Name == cdc.LtreeName:
 		return "ltree"
 	case s.Name == cdc.BitsName && source != "varbit" && number("length") > 0 && number("length") < math.MaxInt32:

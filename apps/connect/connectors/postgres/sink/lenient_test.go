@@ -31,24 +31,25 @@ func testJavaFit(f *fixture) {
 		name, r := fmt.Sprint("t", i), flattened("v|"+c[1])
 		f.exec("CREATE TABLE " + name + " (v " + c[0] + " PRIMARY KEY)")
 		for _, class := range []string{"", confluentClass, aivenClass, debeziumClass} {
-			d := f.openAs(class, name+class, "table.name.format="+name, "insert.mode=upsert", "pk.mode=record_value")
-			if class == "" {
-				d.wantRejected(r, `the column "v"`)
-			} else {
-				d.write(r)
-			}
+			settings := []string{"table.name.format=" + name, "insert.mode=upsert", "pk.mode=record_value"}
+			d := f.openAs(class, name+class, settings...)
+			d.wantRejected(r, `the column "v"`)
+			f.must(d.Close())
+			d = f.openAs(class, name+class+"_trusting", append(settings, trusting...)...)
+			d.write(r)
 			f.must(d.Close())
 		}
 		f.want("TABLE "+name, c[2])
 	}
 	f.exec("CREATE TABLE t (id int UNIQUE, v varchar(2), day date)")
-	d := f.openAs(confluentClass, "t", "insert.mode=upsert", "pk.mode=record_value", "pk.fields=id")
+	d := f.openAs(confluentClass, "t", append(trusting, "insert.mode=upsert", "pk.mode=record_value", "pk.fields=id")...)
 	d.wantRejected(flattened(`id|string|||"2.5"`), "rounded")
 	d.wantRejected(flattened(`id|int32|||1`, `v|string|||"abc"`), "ALTER TABLE")
 	keyless := flattened(`id|int32||"optional":true,|null`, `day|string|||"today"`)
 	d.write(keyless, keyless)
 	f.want("SELECT count(day) FROM t", "2")
-	f.open("dmy", "table.name.format=t", "connection.url="+f.url+"&options=-cDateStyle%3DDMY").write(
+	f.open("dmy", append(trusting, "table.name.format=t",
+		"connection.url="+f.url+"&options=-cDateStyle%3DDMY")...).write(
 		flattened("id|int32|||5", `day|string|||"01/02/2024"`))
 	f.want("SELECT day FROM t WHERE id = 5", "2024-02-01")
 }
@@ -61,8 +62,10 @@ func testJavaEffects(f *fixture) {
 			'BEGIN IF new.v < 0 THEN RAISE ''negative''; END IF; INSERT INTO audit VALUES (new.v); RETURN new; END';
 		CREATE TRIGGER note AFTER INSERT OR UPDATE ON t FOR EACH ROW EXECUTE FUNCTION note()`)
 	letters := []string{"errors.tolerance=all", "errors.deadletterqueue.topic.name=letters"}
+	f.openAs(confluentClass, "t", "insert.mode=upsert", "pk.mode=record_key").wantFailure("cannot take change events",
+		event("c", 2, `"v":1`))
 	d := f.openAs(confluentClass, "t", append(letters, "insert.mode=upsert", "pk.mode=record_key",
-		"delete.enabled=true")...)
+		"delete.enabled=true", "trust.tables=true")...)
 	d.write(event("d", 1, ""), event("c", 2, `"v":1`), event("u", 2, `"v":2`), event("u", 2, `"v":3`))
 	f.want("SELECT *, (SELECT count(*) FROM child), (SELECT sum(v) FROM audit) FROM t", "2|3|0|6")
 	d.wantRejected(event("c", 3, `"v":-1`), "negative")
@@ -82,8 +85,12 @@ func testWriterOfRows(f *fixture) {
 	refusal := Connector().Check(f.Context(), new(f.task("c", "topics=t")))
 	f.wantError(refusal, "BYPASSRLS")
 
-	settings := []string{"topics=t", "insert.mode=upsert", "pk.mode=record_key", "delete.enabled=true"}
-	d := f.openAs(confluentClass, "t", settings...)
+	settings := []string{"topics=t", "insert.mode=upsert", "pk.mode=record_key", "delete.enabled=true",
+		"trust.tables=true", "binary.handling.mode=bytes"}
+	f.javaClass = confluentClass
+	f.wantError(Connector().Check(f.Context(), new(f.task("c", settings...))), "offsets.table.optional=true")
+	settings = append(settings, "offsets.table.optional=true")
+	d := f.open("t", settings...)
 	f.must(Connector().Check(f.Context(), &d.task.Task))
 	d.write(event("c", 1, `"s":"\"\\N\t\n\u0001é","j":"{\"a\":1}","a":[1,null],"b":"AP8="`), event("c", 2, `"s":null`),
 		event("d", 2, ""), event("d", 1, "", `__debezium.newkey={"id":3}`))
@@ -95,7 +102,7 @@ func testWriterOfRows(f *fixture) {
 		kgo.StringRecord(`{"n":2}`))
 	logger := []string{"connector.class=" + confluentClass, "topics=log", "connection.url=" + f.url,
 		"value.converter=JsonConverter", "value.converter.schemas.enable=false", "errors.tolerance=all",
-		"errors.deadletterqueue.topic.name=letters"}
+		"errors.deadletterqueue.topic.name=letters", "offsets.table.optional=true"}
 	c.Put("log", logger...)
 	c.AwaitValues("letters", 2)
 	c.Await("the rows", func() bool { return f.rows("SELECT DISTINCT n FROM log ORDER BY n") == "1;2" })
@@ -156,7 +163,8 @@ func testEventsOfMySQL(f *fixture) {
 		"t|1|t|0101000020e6100000000000000000f03f0000000000000040")
 	zero := captured("day|int32|" + cdc.DateName + `|"optional":true,|null`)
 	zero.Headers = append(zero.Headers, connect.Header{Key: "__troupe.value.day", Value: []byte("0000-00-00")})
-	d.write(zero)
+	f.open("zero", "table.name.format=t").wantFailure("zero.day: a value that its field cannot hold", zero)
+	f.open("zero", "table.name.format=t", "accept.loss=zero.day").write(zero)
 	f.want("SELECT count(*), count(day) FROM t", "2|0")
 	d.wantRejected(captured("flag|int16|||2"), "boolean")
 	d.wantRejected(captured("short|int64|"+cdc.MicroTimeName+"||360000000000"), "interval")

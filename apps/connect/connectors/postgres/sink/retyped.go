@@ -47,12 +47,10 @@ func (e encoder) checkKind(c *column, d connect.Data, text []byte) error {
 			return e.Tolerate(d.Schema, dbsink.ErrChanged, e.isKey, false)
 		}
 		if e.IsSourceText(d.Schema, c.isNumber()) && c.mayRespell(given) {
-			e.Count("coerced")
+			e.Coerce(dbsink.LossRespelled)
 		}
 	case isRaw && c.reinterprets(text), c.isNetwork() && c.reinterprets(text):
 		return e.Tolerate(d.Schema, dbsink.ErrChanged, e.isKey, false)
-	case e.TakesSeconds && !e.IsCaptured && c.kind == "interval" && !isInteger && !isRaw && !c.reinterprets(text):
-		e.Count("coerced")
 	case !e.IsCaptured && isTimeType(c.kind) && !isInteger && !isRaw:
 		return e.Tolerate(d.Schema, dbsink.ErrNoUnit, e.isKey, false)
 	case !e.IsCaptured, e.isPhysical:
@@ -128,7 +126,7 @@ func (e encoder) retypeRemedy(t *table, c *column, f *dbsink.Field, err error) s
 	}
 	remedy := "if the source has changed its type, run " + c.retypeSQL(t.SQL, wider)
 	if c.floatBits() > 0 {
-		return remedy + ", and if the status has counted rounded values, have the table read again"
+		return remedy + ", and if rounded values were accepted, have the table read again"
 	}
 	return remedy + ", and if that needs USING, have the table read again afterwards: " +
 		"some rows can have their new values already"

@@ -58,8 +58,7 @@ func testRetyped(f *fixture) {
 	f.want("TABLE plain", "12|t|2024-02-29|a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11|0.50")
 	f.must(d.Close())
 	f.exec("CREATE TABLE spans (v interval)")
-	f.open("spans", "interval.seconds=true").write(plain(`{"v":1.5}`))
-	f.want("TABLE spans", "00:00:01.5")
+	f.open("spans").wantRejected(plain(`{"v":1.5}`), "the unit of the number is unknown")
 }
 
 // testMigration renames a column with long values in the source, and adds its old name again.

@@ -116,7 +116,10 @@ func (c copies) provide(ctx context.Context, t *tablesync.Declared) (string, err
 	name, collation := dbsink.TableName{Schema: t.Schema, Table: t.Name}, "0"
 	var err error
 	switch t.Kind {
-	case tablesync.Given:
+	case tablesync.Given: // the creation of a range also makes its multirange
+		for i := 0; i < len(t.Parts) && err == nil; i++ {
+			_, err = c.provide(ctx, &t.Parts[i])
+		}
 	case tablesync.Extension:
 		name.Schema, err = c.provideExtension(ctx, t)
 	case tablesync.Enum, tablesync.Domain, tablesync.Composite, tablesync.Range:

@@ -23,15 +23,8 @@ func (e encoder) appendInteger(dst []byte, c *column, name string, n int64) ([]b
 	return dbsink.AppendTime(dst, name, n), nil
 }
 
-// dropsExact reports whether a field keeps the value that MySQL's source has put in place of its
-// exact text. PostgreSQL has no zero dates, so those count as rounded.
+// dropsExact reports whether a field keeps the value that MySQL's source has put in place of a zero
+// date, which PostgreSQL lacks.
 func (e encoder) dropsExact(c *column, f *dbsink.Field) bool {
-	if !e.IsFromMySQL() {
-		return false
-	}
-	if isTimeType(c.kind) && !e.isKey && bytes.HasPrefix(f.Exact, []byte("0000-00-00")) {
-		e.Count("rounded")
-		return true
-	}
-	return e.Tolerate(f.Schema, dbsink.ErrChanged, e.isKey, false) == nil
+	return isTimeType(c.kind) && !e.isKey && bytes.HasPrefix(f.Exact, []byte("0000-00-00")) && e.IsFromMySQL()
 }

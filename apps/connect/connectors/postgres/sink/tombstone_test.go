@@ -61,6 +61,10 @@ func testCompactedTopics(f *fixture) {
 	for name, s := range sinks {
 		f.must(c.Worker.SetState(f.Context(), name, worker.Running))
 		lost := func() string { return c.Status(name).Tasks[0].Details["lost"] }
+		if strings.Contains(s.loss, "delete") {
+			c.AwaitError(name, s.loss)
+			continue
+		}
 		if s.loss != "" {
 			c.Await("the report of "+name, func() bool { return strings.Contains(lost(), s.loss) })
 			continue
@@ -74,7 +78,8 @@ func testCompactedTopics(f *fixture) {
 
 func testGoneRow(f *fixture) {
 	f.exec("CREATE TABLE t (id int PRIMARY KEY, n int, body text)")
-	f.open("t").write(event("u", 1, `"n":1,"body":`+unchanged, "__troupe.gone=true"),
+	f.open("t").write(event("u", 1, `"n":1,"body":`+unchanged, "__troupe.gone=true",
+		"__debezium.context.runId=00000000-0000-8000-8000-000000000000"),
 		event("u", 2, `"n":1,"body":`+unchanged, "__troupe.superseded=true"))
 	f.want("TABLE t", "1|1|NULL")
 	f.wantError(Connector().Check(f.Context(), new(f.task("t", "delete.enabled=true", "pk.mode=record_value"))), "delete.enabled: a tombstone has no value")

@@ -75,7 +75,7 @@ func testValues(f *fixture) {
 			columns = append(columns, fmt.Sprintf("c%d %s", i, c[0]))
 		}
 		f.exec("CREATE TABLE " + name + " (id int PRIMARY KEY, " + strings.Join(columns, ", ") + ")")
-		d := f.open(name)
+		d := f.open(name, usualModes...)
 		for i, c := range cases {
 			r := plain(fmt.Sprintf(`{"id":%d,"c%[1]d":%s}`, i, c[1]))
 			if name == "events" {
@@ -165,7 +165,7 @@ func testRecordedEvents(f *fixture) {
 		bare = append(bare, record(string(parts.Key.Payload), string(parts.Value.Payload)))
 	}
 	f.open("typed").write(typed...)
-	f.open("bare").write(bare...)
+	f.open("bare", usualModes...).write(bare...)
 	f.open("created", "auto.create=true").write(typed...)
 	f.exec(`ALTER TABLE created ALTER c_money TYPE money, ALTER c_hstore TYPE hstore
 		USING CASE WHEN c_hstore::text = '{"a":"1","b":null}' THEN 'a=>1,b=>NULL'::hstore END`)

@@ -40,7 +40,6 @@ func (e encoder) widerKinds(c *column, f *dbsink.Field) []string {
 func (e encoder) misfit(t *table, c *column, f *dbsink.Field, reason error) error {
 	m := &dbsink.Misfit{Column: c.name, Type: c.typeSQL, Reason: reason, Field: f,
 		Remedy: e.retypeRemedy(t, c, f, reason)}
-	e.Counts = nil
 	e.Field = f
 	for _, kind := range e.widerKinds(c, f) {
 		text, err := e.appendField(nil, &column{kind: kind, modifier: -1, isArray: c.isArray}, f)

@@ -71,7 +71,8 @@ func (f *Fixture) Task(class string, settings ...string) connect.Task {
 // WantStop expects a task to fail before its first batch, with a text in the error.
 func (f *Fixture) WantStop(want, class string, settings ...string) {
 	f.Helper()
-	if _, err := f.poll(&connect.SourceTask{Task: f.Task(class, settings...)}); !strings.Contains(fmt.Sprint(err), want) {
+	_, err := f.poll(&connect.SourceTask{Task: f.Task(class, settings...)})
+	if !strings.Contains(fmt.Sprint(err), want) {
 		f.Errorf("%q: got %v, want %q", settings, err, want)
 	}
 }
