@@ -63,7 +63,8 @@ func check(ctx context.Context, t *connect.Task) error {
 	if o.syncsTables {
 		c.hasSynced = t.FindPositions != nil && len(t.FindPositions("table_sync", syncVersion)[t.Name]) > 0
 	}
-	if identity, _, err := readIdentity(ctx, db); err == nil && t.FindPositions != nil { // checkServer reports it
+	// checkServer reports a server that does not answer this.
+	if identity, _, err := readIdentity(ctx, db); err == nil && t.FindPositions != nil {
 		c.hasStarted = len(t.FindPositions("server_identity", identity)[t.Name]) > 0
 	}
 	err = cmp.Or(db.ExecAll(ctx, "SET lock_wait_timeout = 1"), c.checkServer(ctx), c.checkTables(ctx))
@@ -152,7 +153,8 @@ func (c *checker) checkTables(ctx context.Context) error {
 		}
 		c.checkTable(ctx, defined.withKey(t))
 	}
-	return cmp.Or(c.checkCascades(ctx, defined), c.db.ExecAll(ctx, "DO 0")) // reports a lost connection
+	err = c.checkCascades(ctx, defined)
+	return cmp.Or(err, c.db.ExecAll(ctx, "DO 0")) // reports a lost connection
 }
 
 // checkNamed looks for what the lists name, since the catalog hides it from a user without grants.

@@ -43,7 +43,8 @@ func testWorkingTables(r *rig) {
 	r.expect(r.drain(), truncated, "a r {id:1} null {id:1,n:5}")
 	r.exec("CREATE TABLE _a_new LIKE a", "ALTER TABLE _a_new CHANGE n m int, ADD UNIQUE (m)",
 		"INSERT INTO _a_new SELECT * FROM a", "RENAME TABLE a TO _a_old, _a_new TO a")
-	r.expect(r.drain(), truncated, "a r {id:1} null {id:1,m:5}") // the new index may have lost duplicates
+	// The new index may have lost duplicates.
+	r.expect(r.drain(), truncated, "a r {id:1} null {id:1,m:5}")
 }
 
 func testCopiedTableKeepsMasks(r *rig) {
