@@ -25,12 +25,16 @@ const (
 )
 
 // planExpiry returns the refs and the snapshots that are past their retention. The snapshots are
-// the oldest first, because a history must have no gap: Java takes the snapshots before a gap for
-// rolled back, and deletes their files.
+// the oldest first, because only a tag may hold a snapshot before a gap: Java takes any other for
+// rolled back, and deletes its files.
 func planExpiry(m *spec.Metadata, branch string, p policy, nowMS int64) (refs []string, snapshots []*spec.Snapshot) {
 	isKept, isOnBranch := map[int64]bool{}, map[int64]bool{}
 	for name, ref := range m.Refs {
-		isOld := nowMS-m.Head(name).TimestampMS > cmp.Or(ref.MaxRefAgeMS, p.refAgeMS)
+		ageMaxMS := cmp.Or(ref.MaxRefAgeMS, p.refAgeMS)
+		if isHourlyTag(name, ref) {
+			ageMaxMS = p.snapshotAgeMS
+		}
+		isOld := nowMS-m.Head(name).TimestampMS > ageMaxMS
 		if isOld && name != spec.MainBranch && name != branch {
 			refs = append(refs, name)
 			continue
@@ -113,10 +117,15 @@ func (e *expirer) plan(t *table.Table, now time.Time) (c table.Change, err error
 	if other >= 0 && e.options.IsForeign && !p.hasAge && m.Refs[t.Branch()].MaxSnapshotAgeMS == 0 {
 		snapshots = snapshots[:other]
 	}
+	var tags []spec.Update
+	if !t.IsAside() && !p.hasAge && m.Refs[t.Branch()].MaxSnapshotAgeMS == 0 {
+		tags, snapshots = planTags(m, t.Branch(), snapshots, now.UnixMilli(), p.snapshotAgeMS)
+	}
 	interval := min(expiryInterval.Milliseconds(), p.snapshotAgeMS)
 	if len(snapshots) < expiredMin && now.Sub(e.last).Milliseconds() < interval {
 		return c, nil
 	}
+	c.Updates = tags
 	for _, name := range refs {
 		c.Updates = append(c.Updates, spec.RemoveRef(name))
 	}

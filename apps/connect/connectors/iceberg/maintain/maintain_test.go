@@ -189,12 +189,15 @@ func TestAForeignTableKeepsItsHistory(t *testing.T) {
 		f.maintainer = New(f.maintainer.options)
 		f.ahead = ahead
 		f.maintain()
-		return len(f.Metadata().Snapshots)
+		tags := len(f.Metadata().Refs) - 1
+		return len(f.Metadata().Snapshots) - tags
 	}
 	equal(t, left(time.Hour, 1, true), historyMax+22)
 	equal(t, left(time.Hour, 2, false), historyMax+22)
 	equal(t, left(time.Hour, 1, false), historyMax)
+	equal(t, len(f.Metadata().Refs) > 1, true)
 	equal(t, left(1000*time.Hour, 1, true), 2)
+	equal(t, len(f.Metadata().Refs), 1)
 	f.update(spec.SetProperties(pairs(noHistory)))
 	equal(t, left(1000*time.Hour, 1, true), 1)
 }
@@ -213,4 +216,24 @@ func TestUnusedSchemasAreRemoved(t *testing.T) {
 	equal(t, len(f.Metadata().Schemas), recentSchemas+1)
 	equal(t, f.Metadata().Schemas[0].ID, *f.Snapshot().SchemaID)
 	equal(t, len(f.rows()), 1)
+}
+
+func TestAnHourlyTagKeepsItsRows(t *testing.T) {
+	f := inDirectory(t, "", noGrace)
+	f.appendEach(1)
+	first := f.as("reader")
+	f.replace([]int64{1})
+	for range historyMax + expiredMin {
+		f.commit(table.Change{Operation: "append"})
+	}
+	f.maintain()
+	f.maintain()
+	name := hourlyPrefix + time.UnixMilli(first.Snapshot().TimestampMS).UTC().Format("20060102_150405")
+	equal(t, f.Metadata().Refs[name].SnapshotID, first.Snapshot().ID)
+	equal(t, fmt.Sprint(first.rows(), f.rows()), "[[1 1]] []")
+	f.ahead = 121 * time.Hour
+	f.maintain()
+	f.maintain()
+	equal(t, []int{len(f.Metadata().Refs), len(f.Metadata().Snapshots)}, []int{1, 1})
+	equal(t, f.stored(f.IsOwn), f.reachable())
 }

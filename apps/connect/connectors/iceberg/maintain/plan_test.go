@@ -110,3 +110,32 @@ func TestStaleOrPartialMetadataReleasesNothing(t *testing.T) {
 	m.SnapshotLog = nil
 	equal(t, release(m), "[a] true")
 }
+
+// TestOneSnapshotAnHourStaysForFiveDays commits every ten minutes for a week, with a compaction at
+// the end of each hour.
+func TestOneSnapshotAnHourStaysForFiveDays(t *testing.T) {
+	const stepMS, steps = hourMS / 6, 7 * 24 * 6
+	m, p := history(1), icetest.Must(parsePolicy(nil))
+	for id := int64(2); id <= steps; id++ {
+		s := &spec.Snapshot{ID: id, ParentID: id - 1, TimestampMS: id * stepMS}
+		if id%6 == 5 {
+			s.Summary = pairs("operation=replace")
+		}
+		m = icetest.Must(m.Apply([]spec.Update{spec.AddSnapshot(s), m.SetBranch("main", id)}, "", s.TimestampMS))
+		refs, snapshots := planExpiry(m, "main", p, s.TimestampMS)
+		updates, snapshots := planTags(m, "main", snapshots, s.TimestampMS, p.snapshotAgeMS)
+		for _, name := range refs {
+			updates = append(updates, spec.RemoveRef(name))
+		}
+		for _, old := range snapshots {
+			updates = append(updates, spec.RemoveSnapshots([]int64{old.ID}))
+		}
+		m = icetest.Must(m.Apply(updates, "", s.TimestampMS))
+	}
+	tagged := m.Snapshots[:len(m.Snapshots)-historyMax]
+	equal(t, []int{len(tagged), len(m.Refs) - 1}, []int{103, 103})
+	equal(t, m.Refs["troupe_hourly_19700103_004000"].SnapshotID, tagged[0].ID)
+	for i, s := range tagged {
+		equal(t, s.TimestampMS, int64(48+i)*hourMS+4*stepMS)
+	}
+}
