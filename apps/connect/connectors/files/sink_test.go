@@ -151,6 +151,9 @@ func TestFileToTopicToFile(t *testing.T) {
 	json := []string{"value.converter=org.apache.kafka.connect.json.JsonConverter", "value.converter.schemas.enable=true"}
 	settings := append(json, "connector.class=FileStreamSource", "file="+f.path("*.csv"), "topic=rows", "format=csv", "stop.at.end=true")
 	c.Put("in", settings...)
+	c.AwaitError("in", "in.csv, line 3: the text is not valid in its encoding")
+	settings = append(settings, "file.encoding=windows-1252")
+	c.Put("in", settings...)
 	c.AwaitError("in", "in.csv, line 4: the row has 3 columns")
 	c.AwaitValues("rows", 1)
 	c.Put("in", append(settings, "errors.tolerance=all")...)

@@ -211,6 +211,7 @@ func (r *reading) resume() error {
 	if err := r.open(); err != nil {
 		return err
 	}
+	var undecoded error
 	for r.records < r.earlier.records || r.earlier.version == r.version && r.rows < r.earlier.rows {
 		_, isBad, err := r.next()
 		if err == io.EOF {
@@ -219,11 +220,18 @@ func (r *reading) resume() error {
 		if err != nil && !isBad {
 			return err
 		}
+		if undecoded == nil && errors.Is(err, tabular.ErrEncoding) {
+			undecoded = err
+		}
 	}
 	// Further bad rows among the same records must be reported, so they count as a difference.
 	if r.sum() == r.earlier.digest && r.rows <= r.earlier.rows {
 		r.isContinued = r.records > 0 && (r.version != r.earlier.version || r.born != r.earlier.born)
 		return nil
+	}
+	// The records may differ only because they were read in another encoding, and must not repeat.
+	if undecoded != nil && (r.version == r.earlier.version || !r.options.skipsBad) {
+		return undecoded
 	}
 	r.isReread = r.earlier.records > 0
 	return r.open()

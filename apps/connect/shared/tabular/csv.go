@@ -176,12 +176,11 @@ func (r *Reader) values(cells []string) ([]any, error) {
 		if r.table.isPadded {
 			cell = strings.Trim(cell, " ")
 		}
-		value, err := r.decode(cell)
-		if err != nil {
+		if err := checkText(cell); err != nil {
 			return nil, err
 		}
 		if cell != "" || !r.isEmptyNull {
-			values[i] = value
+			values[i] = cell
 		}
 	}
 	return values, nil

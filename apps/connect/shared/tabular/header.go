@@ -189,8 +189,8 @@ func (r *Reader) columnNames(header sampleRow, isCertain bool) ([]string, error)
 	}
 	r.table.isPadded = len(names) > 1
 	for i := range names {
-		name, err := r.decode(header.cells[i])
-		if err != nil {
+		name := header.cells[i]
+		if err := checkText(name); err != nil {
 			return refuse("%v", err)
 		}
 		r.table.isPadded = r.table.isPadded && (i == 0 || strings.HasPrefix(name, " "))

@@ -86,7 +86,7 @@ func (r *Reader) parseValue() (connect.Data, error) {
 	}
 	var value any
 	if err == nil {
-		value, err = r.decodeValue(r.text[:size])
+		value, err = decodeValue(r.text[:size])
 	}
 	if err != nil {
 		return r.refuse(size, countLines(r.text[:size]), err)
@@ -95,9 +95,8 @@ func (r *Reader) parseValue() (connect.Data, error) {
 	return connect.Data{Value: value}, nil
 }
 
-func (r *Reader) decodeValue(raw string) (any, error) {
-	text, err := r.decode(raw)
-	if err != nil {
+func decodeValue(text string) (any, error) {
+	if err := checkText(text); err != nil {
 		return nil, err
 	}
 	value, err := convert.ParseJSON([]byte(text))

@@ -14,8 +14,8 @@ func (r *Reader) parseLine() (connect.Data, error) {
 	if next == 0 {
 		return connect.Data{}, errMore
 	}
-	line, err := r.decode(r.text[:end])
-	if err != nil {
+	line := r.text[:end]
+	if err := checkText(line); err != nil {
 		return r.refuse(next, 1, err)
 	}
 	r.pass(next, 1)

@@ -3,6 +3,8 @@ package tabular
 import (
 	"cmp"
 	"log/slog"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -24,8 +26,8 @@ const (
 // Settings returns those that [NewOptions] reads. The format is the connector's own setting.
 func Settings() []connect.Setting {
 	return []connect.Setting{
-		{Name: "file.encoding", Default: "auto", Choices: []string{"auto", "utf-8", "utf-16le", "utf-16be", "windows-1250", "windows-1251",
-			"windows-1252", "iso-8859-1", "macintosh"}, Doc: "With auto, it is UTF-8 or UTF-16, and other bytes are Windows-1252."},
+		{Name: "file.encoding", Default: "auto", Choices: slices.Sorted(maps.Keys(encodings)),
+			Doc: "The encoding of a file without a byte order mark. With auto, it is UTF-8."},
 		{Name: "file.replaced", Default: "reread", Choices: []string{"reread", "continue"},
 			Doc: "With continue, a new file that has the name and the beginning of an earlier one is read only after that beginning."},
 		{Name: "record.max.bytes", Kind: connect.Integer, Default: "1048576", Min: 16, Max: 64 << 20, Doc: "The longest line, row or value."},

@@ -42,6 +42,8 @@ func (p Position) Fields() connect.Fields {
 // RowError is a bad row, which belongs in Batch.Skipped. The reader continues after it.
 type RowError struct{ error }
 
+func (e *RowError) Unwrap() error { return e.error }
+
 // LayoutError is a doubt about the separator or the header, which a setting resolves. It is no
 // fault of the file, so no tolerance skips it.
 type LayoutError struct{ error }
@@ -168,15 +170,10 @@ func (r *Reader) step() (connect.Data, error) {
 
 // begin reads the start of the file, and goes to the position.
 func (r *Reader) begin() error {
-	if err := r.refuseUTF32(); err != nil {
-		return err
-	}
-	r.skipHole()
-	if !r.detectEncoding(r.encoding) {
-		return errMore
-	}
-	if kind := binaryKind(r.text); kind != "" && r.byte == 0 {
-		return fmt.Errorf("%s is %s, and not text: unpack or export it", r.name, kind)
+	if !r.isStarted {
+		if err := r.startText(); err != nil {
+			return err
+		}
 	}
 	parse := r.parseLine
 	switch r.format {
@@ -202,18 +199,20 @@ func (r *Reader) begin() error {
 	return nil
 }
 
-// refuseUTF32 looks for its byte order marks, which would pass for those of UTF-16.
-func (r *Reader) refuseUTF32() error {
-	if r.isDetected || r.byte > 0 {
-		return nil
+// startText refuses a file that is no text in its encoding as a whole.
+func (r *Reader) startText() error {
+	const startBytes = 4
+	r.skipHole()
+	if r.text == "" || (len(r.text) < startBytes && !r.isFinal && !strings.ContainsAny(r.text, "\r\n")) {
+		return errMore
 	}
-	for _, mark := range []string{"\xff\xfe\x00\x00", "\x00\x00\xfe\xff"} {
-		if strings.HasPrefix(r.text, mark) {
-			return fmt.Errorf("%s is UTF-32: save it as UTF-8", r.name)
-		}
-		if !r.isFinal && strings.HasPrefix(mark, r.text) {
-			return errMore
-		}
+	if kind := binaryKind(r.text); kind != "" && r.byte == 0 {
+		return fmt.Errorf("%s is %s, and not text: unpack or export it", r.name, kind)
+	}
+	r.start(r.encoding)
+	// UTF-32, and UTF-16 without its mark, can pass for valid text that is full of NULs.
+	if r.encoding != "utf-8" && strings.Contains(r.text[:min(len(r.text), 2)], "\x00") {
+		return r.errorf("%w", ErrEncoding)
 	}
 	return nil
 }
@@ -230,14 +229,14 @@ func (r *Reader) pass(bytes, lines int) {
 // errorf returns an error at the start of the text.
 func (r *Reader) errorf(format string, args ...any) error {
 	if r.isUncounted {
-		return fmt.Errorf("%s, byte %d: %s", r.name, r.byte, fmt.Sprintf(format, args...))
+		return fmt.Errorf("%s, byte %d: %w", r.name, r.byte, fmt.Errorf(format, args...))
 	}
-	return fmt.Errorf("%s, line %d: %s", r.name, r.line+1, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%s, line %d: %w", r.name, r.line+1, fmt.Errorf(format, args...))
 }
 
 // refuse passes a bad row, and returns its error.
 func (r *Reader) refuse(bytes, lines int, cause error) (connect.Data, error) {
-	err := &RowError{r.errorf("%v", cause)}
+	err := &RowError{r.errorf("%w", cause)}
 	r.pass(bytes, lines)
 	return connect.Data{}, err
 }

@@ -72,20 +72,31 @@ type sampleFile struct {
 func sampleFiles() []sampleFile {
 	const rows, values = "id=007 name=Zoë|id=2 name=a,\"b\"\nc", "[{a 1}]|[{a [x }]}]"
 	const clean = "id,name\n007,Zoë\n2,\"a,\"\"b\"\"\nc\"\n"
-	long := strings.Repeat("x", 40)
+	long, invalid := strings.Repeat("x", 40), ": "+ErrEncoding.Error()
 	return []sampleFile{
-		{Lines, "", "\ufeffone\r\n\ntwo\rZo\xeb\nlast", "one||two|Zoë|last"},
+		{Lines, "", "\ufeffone\r\n\ntwo\rZoë\nlast", "one||two|Zoë|last"},
 		{Lines, "", inUTF16("\ufeffa😀\r\nb", binary.BigEndian), "a😀|b"},
-		{Lines, "", "\xfe\xff\x00a\xd8\x00\x00\n\x00b\x00\n", "!f, line 1: it has half a character of UTF-16|b"},
+		{Lines, "", "\xfe\xff\x00a\xd8\x00\x00\n\x00b\x00\n", "!f, line 1" + invalid + "|b"},
+		{Lines, "", "\xfe\xff\xdc\x00\xdc\x00\x00\n\xff\xfd\x00\n\x00b\x00", "!f, line 1" + invalid + "|\ufffd|!f, line 3"},
+		{Lines, "", "a\n\xa3\xf3d\x9f\nb\n", "a|!f, line 2" + invalid + "|b"},
+		{Lines, "file.encoding=windows-1250", "a\n\xa3\xf3d\x9f\nb\n", "a|Łódź|b"},
+		{Lines, "file.encoding=windows-1252", "\x81\n\x80\n", "!f, line 1" + invalid + "|€"},
+		{Lines, "file.encoding=windows-1252", "\ufeffë\n", "ë"},
+		{JSON, "", "{\"a\":\"\xeb\"}\n", "!f, line 1" + invalid},
+		{JSON, "file.encoding=shift_jis", "{\"a\":\"\x95\x5c\"}\n{\"a\":1}\n", "[{a 表}]|[{a 1}]"},
+		{CSV, "", "a,\xeb\n1,2\n", "!!f, line 1" + invalid},
 		{Lines, "file.encoding=windows-1251", "\xc4\xe0\n", "Да"},
-		{Lines, "file.encoding=utf-8", "\xc4\xe0\nb\n", "!f, line 1: it is not UTF-8: set file.encoding|b"},
+		{Lines, "file.encoding=utf-8", "\xc4\xe0\nb\n", "!f, line 1" + invalid + "|b"},
 		{Lines, "record.max.bytes=20", "a\n" + long + "\r\nb\n" + long, "a|!f, line 2: it is longer than 20 bytes|b|!f, line 4"},
 		{CSV, "", clean, rows},
 		{CSV, "", strings.ReplaceAll(clean, "\n", "\r\n"), rows},
 		{CSV, "", strings.ReplaceAll(clean, "\n", "\r"), rows},
-		{CSV, "", strings.ReplaceAll(clean, "ë", "\xeb"), rows},
+		{CSV, "file.encoding=windows-1252", strings.ReplaceAll(clean, "ë", "\xeb"), rows},
+		{CSV, "", "a,b\n1,\xeb\n", "!f, line 2" + invalid},
 		{CSV, "", inUTF16("\ufeff"+clean, binary.LittleEndian), rows},
-		{CSV, "", inUTF16(clean, binary.LittleEndian), rows},
+		{CSV, "file.encoding=utf-16le", inUTF16(clean, binary.LittleEndian), rows},
+		{CSV, "", inUTF16(clean, binary.LittleEndian), "!!f, line 1" + invalid},
+		{Lines, "", inUTF16("a\n", binary.BigEndian), "!!f, line 1" + invalid},
 		{CSV, "", "\ufeffsep=;\n id ;name ;;\n;;;\n007;Zoë;;\n\n2;\"a,\"\"b\"\"\nc\";;", rows},
 		{CSV, "", "Report,\n,\n" + clean, rows},
 		{CSV, "", "Report\n# by hand\n\n" + clean, rows},
@@ -99,8 +110,8 @@ func sampleFiles() []sampleFile {
 		{CSV, "", "```csv\na\nx\ny\n```\n", "a=x|a=y"},
 		{CSV, "", "```\na,b\nx,y\n```", "a=x b=y"},
 		{CSV, "", "a\nx\n```\n", "a=x|a=```"},
-		{CSV, "", "\xff\xfe\x00\x00a\x00\x00\x00", "!!f is UTF-32"},
-		{Lines, "", "\x00\x00\xfe\xff\x00\x00\x00a", "!!f is UTF-32"},
+		{CSV, "", "\xff\xfe\x00\x00a\x00\x00\x00", "!!f, line 1" + invalid},
+		{Lines, "", "\x00\x00\xfe\xff\x00\x00\x00a", "!!f, line 1" + invalid},
 		{CSV, "", "a,b\n1,2\n1\n1,2,3\n\"x\"y,1\na,b\n\"open,1\n3,4\n", "a=1 b=2|!f, line 3: the row has 1 of 2|!f, line 4: the row has 3|" +
 			"!f, line 5: text follows|!f, line 6: the row repeats|!f, line 7: a quote is not closed|a=3 b=4"},
 		{CSV, "csv.empty.as.null=true", "a,b,c\n1,2,3\n,\"\",4\n", "a=1 b=2 c=3|a=<nil> b=<nil> c=4"},
@@ -176,7 +187,7 @@ func TestSamples(t *testing.T) {
 
 func TestPositionsBeyondOneChunk(t *testing.T) {
 	text := "n,v\n" + strings.Repeat("1,\"é😀\n\"\n", 40000) + "2,last\n"
-	for _, file := range []string{text, inUTF16(text, binary.LittleEndian)} {
+	for _, file := range []string{text, inUTF16("\ufeff"+text, binary.LittleEndian)} {
 		o := options(t, CSV, "")
 		_, positions := readAll(NewReader(strings.NewReader(file), "f", o, Position{}))
 		for _, in := range []io.Reader{strings.NewReader(file), bytes.NewBufferString(file)} {
