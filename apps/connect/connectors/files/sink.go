@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
+	"github.com/troupe-broker/troupe/apps/connect/shared/headerless"
 	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
 	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -31,7 +31,6 @@ type sink struct {
 	end int64
 	// isEnding is set before the last flush.
 	isEnding bool
-	inexact  cdc.Inexact
 	// surplus is nil unless the file is ahead of its commits. hasDropped is set if it has had a record
 	// since the last flush.
 	surplus    *surplus
@@ -47,6 +46,9 @@ type lines struct {
 }
 
 func (l *lines) add(ctx context.Context, t *connect.SinkTask, r *connect.Record) error {
+	if err := headerless.Check(&t.Task, r); err != nil {
+		return err
+	}
 	start := len(l.buffer)
 	switch value := r.Value.Value.(type) {
 	case string:
@@ -162,7 +164,6 @@ func (s *sink) mark(c connect.Checkpoints) error {
 
 func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 	for i := range records {
-		s.inexact.Note(&s.Task, &records[i])
 		start := len(s.buffer)
 		if err := s.add(ctx, s.SinkTask, &records[i]); err != nil {
 			return err

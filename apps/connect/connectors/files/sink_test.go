@@ -136,7 +136,8 @@ func TestSinkRotationAndFencing(t *testing.T) {
 
 func TestPrinter(t *testing.T) {
 	var out strings.Builder
-	err := (&printer{out: &out}).Put(t.Context(), []connect.Record{{Value: connect.Data{Value: connect.Map{{Key: "a", Value: int64(1)}}}}})
+	p := &printer{out: &out, task: &connect.SinkTask{}}
+	err := p.Put(t.Context(), []connect.Record{{Value: connect.Data{Value: connect.Map{{Key: "a", Value: int64(1)}}}}})
 	if err != nil || out.String() != "{\"a\":1}\n" {
 		t.Errorf("got %q, %v", out.String(), err)
 	}
@@ -180,5 +181,15 @@ func TestTheShortNameKeepsItsFormatAndIgnoresUnlistedTransforms(t *testing.T) {
 			got, _ := os.ReadFile(out)
 			return string(got) == want+"\n"
 		})
+	}
+}
+
+func TestALineNeedsItsExactValues(t *testing.T) {
+	r := connect.Record{From: connect.Partition{Topic: "t"}, Value: connect.Data{Value: connect.Map{{Key: "n"}}},
+		Headers: []connect.Header{{Key: "__troupe.value.n", Value: []byte("NaN")}}}
+	var l lines
+	err := l.add(t.Context(), &connect.SinkTask{}, &r)
+	if loss, isLoss := errors.AsType[*connect.LossError](err); !isLoss || loss.Name() != "t.n" || len(l.buffer) > 0 {
+		t.Errorf("got %q, %v", l.buffer, err)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/connectors/iceberg/catalog"
-	"github.com/troupe-broker/troupe/apps/connect/connectors/iceberg/rows"
 	"github.com/troupe-broker/troupe/apps/connect/connectors/iceberg/table"
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/shared/scrub"
@@ -23,6 +22,7 @@ var errNoKey = errors.New("the record has no key to find its row by: set " + def
 // changes no row, so a misfit leaves nothing behind.
 func (t *target) prepare(ctx context.Context, c *change, later []connect.Record) (isWanted bool, err error) {
 	c.renames = t.shape.renames
+	t.shape.rules.Topic = c.record.From.Topic
 	if t.table == nil {
 		if err := t.find(ctx, c, later); err != nil || t.table == nil {
 			return false, err
@@ -54,9 +54,11 @@ func (t *target) prepare(ctx context.Context, c *change, later []connect.Record)
 	switch {
 	case err == nil:
 		return true, nil
-	case c.op == opTombstone && (t.shape.keys == nil || followsDelete || t.session.options.behavior.skipsUnrouted):
+	case c.op == opTombstone && (t.shape.keys == nil || followsDelete):
 		t.session.status.noteSkipped(c.record)
 		return false, nil
+	case c.op == opTombstone:
+		return false, t.session.skip(c.record, "", err.Error(), "")
 	}
 	return false, misfit{err}
 }
@@ -69,15 +71,15 @@ func (t *target) find(ctx context.Context, c *change, later []connect.Record) er
 			return err
 		}
 	}
-	missing := fmt.Errorf("it does not exist: create it, or set %s=true", createSetting)
+	const remedy = "create it, or set " + createSetting + "=true"
 	switch {
-	case !c.writesRow(), !o.creates && o.isDynamic && o.behavior.skipsUnrouted:
+	case !c.writesRow():
 		t.session.status.skipped++
 		return nil
 	case !o.creates && o.isDynamic:
-		return misfit{missing}
+		return t.session.skip(c.record, o.config.Text(routeSetting), "its table does not exist", remedy)
 	case !o.creates:
-		return missing
+		return errors.New("it does not exist: " + remedy)
 	}
 	return t.create(ctx, c, later)
 }
@@ -144,9 +146,6 @@ func (t *target) prepareRow(ctx context.Context, c *change, later []connect.Reco
 		}
 		err = sh.buildRow(c, t.writer)
 	}
-	if errors.Is(err, rows.ErrNoColumn) && !t.session.options.evolves {
-		err = fmt.Errorf("%w: add one, or set %s=true", err, evolveSetting)
-	}
 	if err != nil {
 		return misfit{err}
 	}
@@ -167,10 +166,17 @@ func (t *target) checkPartial(c *change) error {
 			"take a snapshot of the source's table, or give it REPLICA IDENTITY FULL")}
 	}
 	for i := range sh.fields {
-		if f := &sh.fields[i]; f.IsUnchanged {
-			f.IsUnchanged = false
-			t.session.status.inexact.NoteUnchanged(&t.session.task.Task, c.record, f.Name)
+		f := &sh.fields[i]
+		if !f.IsUnchanged {
+			continue
 		}
+		if !c.event.IsSuperseded() {
+			if err := (cdc.Inexact{}).NoteUnchanged(&t.session.task.Task, c.record, f.Name); err != nil {
+				return err
+			}
+		}
+		f.IsUnchanged = false
+		sh.omitted = append(sh.omitted, f.Name)
 	}
 	sh.isPartial = false
 	if err := sh.buildRow(c, t.writer); err != nil {
@@ -243,11 +249,7 @@ func (t *target) apply(ctx context.Context, c *change) (err error) {
 		err = t.writer.Delete(sh.oldKey, false)
 	}
 	if c.writesRow() && !isOutdated {
-		t.noteInexactValues(c)
-		t.noteDeviations(c)
-	}
-	if sh.keys != nil && c.op != opTruncate && !isOutdated {
-		t.noteInexactKey(c)
+		t.noteMissing(c)
 	}
 	m := t.session.newMark(r.From, r.Offset+1, r.Checksum)
 	if sh.keys != nil {

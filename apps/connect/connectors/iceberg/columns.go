@@ -22,7 +22,8 @@ const (
 func tableSetting(table, ending string) string { return tablePrefix + table + "." + ending }
 
 func (o *options) infersTypes(properties map[string]string) bool {
-	return !o.rules.CoercesValues && cmp.Or(o.writeProperties[inferredProperty], properties[inferredProperty]) == "true"
+	return !o.rules.KeepsPhysicalTypes &&
+		cmp.Or(o.writeProperties[inferredProperty], properties[inferredProperty]) == "true"
 }
 
 func (o *options) rulesOf(table string) rows.Rules {

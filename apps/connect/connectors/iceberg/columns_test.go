@@ -70,13 +70,13 @@ func testRetypedBesideATask(f *fixture) {
 }
 
 func testChosenTypes(f *fixture) {
-	f.open(stopping, defaultPrefix+"column-types=price:long,ratio:float",
+	f.open(stopping, defaultPrefix+"column-types=price:long,ratio:float", accepting+"t.ratio",
 		chosenTypes+"price:decimal(12, 2), stock:map<int,list<date>>, users:map, user.doc:string").write(
 		`{"price":"19.9","ratio":0.50000000001,"stock":{"7":["2026-03-04"]},"users":{"a":{"n":1}},"user":{"doc":[1]}}`,
 		`{"price":0.001}`)
 	f.wantAll(`{"price":"19.90","ratio":0.5,"stock":{"7":["2026-03-04"]},"user":{"doc":"[1]"},"users":{"a":{"n":1}}}`)
 	f.wantRejected("choose another type")
-	f.wantReport("changed values", "1: chosen.t ratio (1: the number loses digits)")
+	f.wantReport(accepted, "t.ratio: the number loses digits")
 }
 
 func testTypesChosenLater(f *fixture) {
@@ -112,11 +112,12 @@ func testEpochSeconds(f *fixture) {
 	const advice = `"at:timestamptz(seconds)"`
 	f.open(byDay).write(whole, fraction)
 	f.open(byDay, chosenTypes+"at:timestamptz(seconds)").write(whole, fraction)
-	f.open().write(whole, fraction, `{"at":"2026-03-04T15:30:01.000000001Z"}`)
+	f.open().write(whole, fraction).stops(`{"at":"2026-03-04T15:30:01.000000001Z"}`, "nanoseconds")
+	f.open(accepting + "t.at").write()
 	f.wantRejected(advice, advice, advice, advice)
 	const minute = `{"at":"2026-03-04T15:30:`
 	f.want(minute+`00.000000Z"}`, minute+`00.500000Z"}`, minute+`01.000000Z"}`)
-	f.wantReport("changed values", "nanoseconds")
+	f.wantReport(accepted, "nanoseconds")
 }
 
 // testIDsAsKeys sends the records in a batch, and to a second table one by one.
@@ -181,11 +182,10 @@ func testHalfPairs(f *fixture) {
 	c.Broker.CreateTopic("t", 1)
 	produce(c, `{"a":"한\ud83d\ude00\ud83d"}`, `{"a":["\ude00"]}`)
 	f.start(c)
+	c.AwaitError("sink", "t.a: half of a surrogate pair")
+	f.start(c, accepting+"t.a")
 	f.await(c, `{"a":"한😀\\ud83d"}`, `{"a":"[\"\\\\ude00\"]"}`)
-	c.Await("the count", func() bool {
-		tasks := c.Status("sink").Tasks
-		return len(tasks) == 1 && strings.Contains(tasks[0].Details["changed values"], "2: half of a surrogate pair")
-	})
+	awaitDetail(c, "sink", accepted, "half of a surrogate pair")
 }
 
 func testWideningAfterCompaction(f *fixture) {

@@ -39,7 +39,7 @@ func TestTables(t *testing.T) {
 		testRefusedTables, testConformance, testDirectory, testSeveralTasks, testRecreatedTopic, testRegistryFormats,
 		testWidenedNumbers, testWideningBesideOthers, testRolledBackWidening, testUnfinishedJavaCommit,
 		testKeysThatAreNoIDs, testKeysInTwoPartitions, testChangedRoutes, testUntracedCommit, testShortRuns,
-		testLosslessConverters, testIntegerBecomesDouble,
+		testLosslessConverters, testIntegerBecomesDouble, testApacheLosses, testMovedRow,
 		testDeadLetters, testRestoredBroker, testCapturedAppends, testConvertedTimes, testFlattenedWithoutHeaders,
 	}) {
 		_, name, _ := strings.Cut(runtime.FuncForPC(reflect.ValueOf(test).Pointer()).Name(), "iceberg.test")
@@ -50,6 +50,9 @@ func TestTables(t *testing.T) {
 		})
 	}
 }
+
+// accepted is the detail with the accepted losses, and accepting begins the setting for them.
+const accepted, accepting = "accepted losses", connect.AcceptLossSetting + "="
 
 var source = connect.Partition{Topic: "t"}
 
@@ -175,13 +178,16 @@ func (f *fixture) open(more ...string) *driver {
 
 func (f *fixture) tryOpen(more ...string) (*driver, error) {
 	more = append([]string{"errors.tolerance=all"}, more...) // Reject returns no error
-	known := append(settings(), connect.Setting{Name: "errors.tolerance"})
+	known := append(settings(), connect.Setting{Name: "errors.tolerance"},
+		connect.Setting{Name: connect.AcceptLossSetting})
 	config, err := f.class.NewConfig(known, connecttest.Settings(f.settings(more...)...))
 	f.must(err)
 	epoch := f.epoch.Add(1)
 	t := &connect.SinkTask{Checkpoints: connect.Checkpoints{source: f.committed}, Partitions: map[string]int32{"t": 1},
 		Task: connect.Task{Name: cmp.Or(f.name, "sink"), Cluster: f.cluster, Count: 1, Config: config,
 			Log: slog.New(slog.NewTextHandler(f.Output(), nil)), Report: func(k, v string) { f.reports.Store(k, v) }}}
+	t.Losses = icetest.Must(connect.NewLosses(config))
+	t.Losses.Report = func(l connect.Loss) { f.reports.Store(accepted, f.report(accepted)+l.Name()+": "+l.Cause+";") }
 	t.Commit = func(_ context.Context, c connect.Checkpoints) error {
 		if f.epoch.Load() != epoch {
 			return errors.New("fenced")

@@ -17,14 +17,12 @@ const (
 type behavior struct {
 	// needsTables refuses settings that name no tables, instead of naming them after the topics.
 	needsTables bool
-	// skipsUnrouted counts a record without a table, instead of rejecting it.
-	skipsUnrouted bool
-	// keepsPhysicalTypes gives Debezium's logical types the columns of their numbers and texts.
+	// keepsPhysicalTypes gives Debezium's logical types the columns of their numbers and texts, and
+	// treats every table as one whose types the user has chosen.
 	keepsPhysicalTypes bool
-	// coercesValues rounds or cuts a value to fit its column, instead of rejecting it.
-	coercesValues bool
-	// dropsUnknownFields leaves out fields without a column, if the schema may not evolve.
-	dropsUnknownFields bool
+	// stopsAtLosses keeps errors.tolerance=all from skipping a record that Java writes in part.
+	// A table that lacks one column would otherwise get no records at all.
+	stopsAtLosses bool
 	// expectsPredecessor checks Java's control topic even if no known table has a commit of Java's.
 	expectsPredecessor bool
 }
@@ -33,15 +31,14 @@ func behaviorOf(c connect.Config) behavior {
 	if c.JavaClass() == "" {
 		return behavior{}
 	}
-	return behavior{needsTables: true, skipsUnrouted: true, keepsPhysicalTypes: true, coercesValues: true,
-		dropsUnknownFields: true, expectsPredecessor: true}
+	return behavior{needsTables: true, keepsPhysicalTypes: true, stopsAtLosses: true, expectsPredecessor: true}
 }
 
 func javaClasses() []connect.JavaClass {
 	class := connect.JavaClass{
 		Name: apacheClass,
 		Defaults: map[string]string{createSetting: "false", evolveSetting: "false", optionalSetting: "false",
-			nullDefaultSetting: "true", upsertSetting: "false", eventsSetting: "false", metadataSetting: "",
+			upsertSetting: "false", eventsSetting: "false", metadataSetting: "",
 			intervalSetting: "300000", maintainSetting: "false", ignoreCaseSetting: "false",
 			stringsSetting: "physical"},
 		Settings: slices.Concat(
@@ -68,6 +65,10 @@ func differences(c connect.Config) []string {
 		"if Java's sink is stopped during a commit, this one refuses to continue until Java has completed it",
 		"a table that is dropped or rolled back gets its records again",
 		"a number that an integer column cannot hold, or a text that is no boolean, is a bad record",
+		"the task stops before it rounds a value, or drops a field or a record, unless accept.loss allows that",
+	}
+	if !c.Has(nullDefaultSetting) {
+		all = append(all, "null stays null in a field that has a default")
 	}
 	if c.Bool(upsertSetting) || strings.TrimSpace(c.Text(operationSetting)) != "" {
 		all = append(all, "rows are replaced by position deletes, and a tombstone deletes the row of its key")

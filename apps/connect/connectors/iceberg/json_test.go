@@ -28,8 +28,9 @@ func jsonShapes() []jsonShape {
 	return []jsonShape{
 		field("EmptyListForObject", `{"a":1} []`, `{"a":1} {"a":null}`, ""),
 		field("EmptyObjectForList", `[1] {}`, `[1] []`, ""),
-		field("EmptyTextForNumber", `1 ""`, `1 null`, "empty text"),
-		field("EmptyTextForObject", `{"a":1} ""`, `{"a":1} null`, "empty text"),
+		field("EmptyTextForNumber", `1 ""`, `"1" ""`, ""),
+		field("AcceptedEmptyText", `1 ""`, `1 null`, "empty text"),
+		field("EmptyTextForObject", `{"a":1} ""`, `"{\"a\":1}" ""`, ""),
 		field("NumberAfterEmptyText", `"" 1`, `"" "1"`, ""),
 		field("QuotedNumber", `1 "2"`, `1 2`, ""),
 		field("PostalCode", `12345 "01234"`, `"12345" "01234"`, ""),
@@ -53,7 +54,9 @@ func jsonShapes() []jsonShape {
 		field("HugeInteger", `1 123456789012345678901234567890`, `"1" "123456789012345678901234567890"`, ""),
 		field("HugeExponent", `1e400`, `"1e400"`, ""),
 		field("TinyExponent", `0.5 1e-400`, `"0.5" "1e-400"`, ""),
-		field("SeventeenDigits", `0.10000000000000001 0.30000000000000005`, `0.1 0.30000000000000004`, "1: "),
+		field("SeventeenDigits", `0.10000000000000001`, `0.1`, ""),
+		field("LastDigit", `0.1 0.30000000000000005`, `"0.100000000000000000" "0.300000000000000050"`, ""),
+		field("AcceptedLastDigit", `0.30000000000000005`, `0.30000000000000004`, "last digit"),
 		field("ZeroCharacter", `"a\u0000b"`, `"a\u0000b"`, ""),
 		{"TwoCases", `{"e":"trade","E":1}`, `{"E_":1,"e":"trade"}`, ""},
 		{"SecondCaseLater", `{"e":1} {"e":null,"E":2} {"E":3,"E_":4}`,
@@ -78,7 +81,11 @@ func TestJSONShapes(t *testing.T) {
 }
 
 func (s jsonShape) test(f *fixture, isBatch bool) {
-	d := f.open(stopping, maintainSetting+"=false")
+	settings := []string{stopping, maintainSetting + "=false"}
+	if s.changed != "" {
+		settings = append(settings, accepting+"t.v")
+	}
+	d := f.open(settings...)
 	for record := range strings.FieldsSeq(s.records) {
 		f.add(record)
 		if !isBatch {
@@ -88,7 +95,7 @@ func (s jsonShape) test(f *fixture, isBatch bool) {
 	d.write()
 	f.wantRejected()
 	f.same(f.ice.Read(f.T, servers.IcebergDuckDB, f.table), strings.Fields(s.rows)...)
-	if got := f.report("changed values"); !strings.Contains(got, s.changed) || (s.changed == "" && got != "") {
+	if got := f.report(accepted); !strings.Contains(got, s.changed) || (s.changed == "" && got != "") {
 		f.Errorf("the status has %q, want %q", got, s.changed)
 	}
 	if isBatch {

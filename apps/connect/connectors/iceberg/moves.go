@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
 // A key in the tables of two routes can be one row that has moved, such as an order that was open
@@ -24,6 +26,33 @@ func (s *sink) route(c *change) (names []string, err error) {
 		}
 	}
 	return names, nil
+}
+
+// checkMove stops before an update whose row is not in its table, but in another table that the
+// same partition has written. The row has moved, and would be in both.
+func (s *sink) checkMove(t *target, c *change, routed []string) error {
+	o := s.session.options
+	if !o.reportsShared || c.op != opUpdate || t.shape.keys == nil || o.routePath[0] == "source" {
+		return nil
+	}
+	if has, err := t.writer.HasValues(t.shape.key); err != nil || has {
+		return err
+	}
+	for name, other := range s.targets {
+		if other.next[c.record.From].Next == 0 || slices.Contains(routed, name) ||
+			!slices.Equal(other.shape.keys, t.shape.keys) {
+			continue
+		}
+		switch has, err := other.writer.HasValues(t.shape.key); {
+		case err != nil:
+			return err
+		case has:
+			return s.session.task.Losses.Check(connect.Loss{Table: c.record.From.Topic,
+				Column: o.config.Text(routeSetting), Cause: "an updated row would also stay in its former table",
+				Remedy: "set " + moveSetting + "=true", Consent: moveSetting + "=false"})
+		}
+	}
+	return nil
 }
 
 // leaveOthers deletes or reports the key of a change in the tables that it is not routed to.

@@ -56,7 +56,8 @@ func newOptions(c connect.Config) (*options, error) {
 	o.reportsShared = c.Text(moveSetting) == "" && o.routePath != nil
 	o.rules = rows.Rules{ForcesOptional: c.Bool(optionalSetting), IgnoresCase: c.Bool(ignoreCaseSetting),
 		UsesDefaults: c.Bool(nullDefaultSetting), KeepsPhysicalTypes: b.keepsPhysicalTypes,
-		CoercesValues: b.coercesValues, KeepsPhysicalTexts: c.Text(stringsSetting) == "physical"}
+		KeepsPhysicalTexts: c.Text(stringsSetting) == "physical",
+		EvolveSetting:      evolveSetting, CaseSetting: ignoreCaseSetting}
 	_, err := catalog.ParseName(o.qualify("table"))
 	errs := []error{invalid(namespaceSetting, err)}
 	for _, name := range c.List(tablesSetting) {

@@ -14,7 +14,7 @@ import (
 // A renamed connector starts without offsets, and the old name can keep running or come back. So a
 // task compares what it appends with the marks that its workers have stored under other names.
 
-// The values of offsets.Sharing.
+// The values of offsets.Sharing. Earlier releases have also stored an empty one.
 const sharingAllowed, sharingRefused = "allowed", "refused"
 
 // clockSkewMax is how much a producer's clock may be ahead of a worker's.
@@ -26,8 +26,6 @@ type overlap struct {
 	end  int64
 	// timeMS is the time of that name's last commit. A later record is from a newer topic.
 	timeMS int64
-	// isWarning is set if neither name refuses to share the table.
-	isWarning bool
 }
 
 // otherNames returns the offsets of these workers' other connectors, by name.
@@ -63,15 +61,12 @@ func (o offsets) provenMarks() []mark {
 	return all
 }
 
-// sharing returns the value for the next commit. It is empty for "warn", as in release 0.5.0.
+// sharing returns the value for the next commit.
 func (t *target) sharing() string {
-	switch t.session.task.Config.Text(renameCheckSetting) {
-	case "false":
-		return sharingAllowed
-	case "true":
+	if t.session.task.Config.Bool(renameCheckSetting) {
 		return sharingRefused
 	}
-	return ""
+	return sharingAllowed
 }
 
 // findUnmarked finds the names whose checkpoints show commits that the table has no offsets for. A
@@ -89,7 +84,7 @@ func (t *target) findUnmarked(own offsets) {
 		for p, c := range checkpoints {
 			end := newPlace(c).note.Tables[s.options.noteName(t.name)].Next
 			if t.stored[p].Next == 0 && end > max(s.places[p].durable, t.unmarked[p].end) {
-				t.unmarked[p] = overlap{name, end, time.Now().UnixMilli(), t.sharing() == ""}
+				t.unmarked[p] = overlap{name, end, time.Now().UnixMilli()}
 			}
 		}
 	}
@@ -100,16 +95,15 @@ func (t *target) findOverlaps(own offsets) (isOvertaken bool) {
 	found, sharing := maps.Clone(t.unmarked), t.sharing()
 	for name, other := range own.others {
 		isShared := sharing == sharingAllowed || other.Sharing == sharingAllowed
-		isWarning := sharing+other.Sharing == ""
 		if isShared || !own.hasRows || other.TimeMS <= own.EmptyMS {
 			continue
 		}
 		for _, m := range other.Marks {
 			p := m.from()
 			if at := t.session.places[p]; at != nil && m.Next > max(at.durable, t.stored[p].Next, found[p].end) {
-				found[p] = overlap{name, m.Next, other.TimeMS, isWarning}
+				found[p] = overlap{name, m.Next, other.TimeMS}
 				isWaiting := m.Next > t.overlaps[p].end && t.next[p].Next > t.stored[p].Next
-				isOvertaken = isOvertaken || (isWaiting && !isWarning)
+				isOvertaken = isOvertaken || isWaiting
 			}
 		}
 	}
@@ -121,11 +115,6 @@ func (t *target) findOverlaps(own offsets) (isOvertaken bool) {
 func (t *target) checkOverlap(r *connect.Record) error {
 	other := t.overlaps[r.From]
 	if r.Offset >= other.end || r.Time.After(time.UnixMilli(other.timeMS).Add(clockSkewMax)) {
-		return nil
-	}
-	if other.isWarning {
-		delete(t.overlaps, r.From)
-		state.ReportRepeated(t.session.task, t.name, other.name)
 		return nil
 	}
 	ends := map[connect.Partition]int64{}

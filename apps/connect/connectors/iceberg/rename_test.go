@@ -65,17 +65,16 @@ func testRequestsOfACommit(f *fixture) {
 	}
 }
 
-// testEdition05 has two connectors that append one topic, with a date for a string column.
-func testEdition05(f *fixture) {
+// testPhysicalStrings has two connectors that append one topic, with a date for a string column.
+func testPhysicalStrings(f *fixture) {
 	c := connecttest.StartWith(f.T, worker.Options{Connectors: []*connect.Connector{Connector()}})
 	c.Broker.CreateTopic("t", 1)
 	f.ice.Create(f.T, f.table, `{"type":"struct","fields":[{"id":1,"name":"d","type":"string","required":false}]}`,
 		"", nil)
 	produce(c, typed(`{"field":"d","type":`+logical("int32", "Date")+"}", `"d":1`))
-	given := f.settings("connector.class=IcebergSink", "topics=t", "troupe.edition=0.5", soon)
-	c.Put("sink", given...)
+	given := f.settings("connector.class=IcebergSink", "topics=t", renameCheckSetting+"=false", soon)
+	c.Put("sink", append(given, "string.format=physical")...)
 	f.await(c, `{"d":"1"}`)
-	c.Put("second", append(given, "string.format=logical")...)
+	c.Put("second", given...)
 	f.await(c, `{"d":"1"}`, `{"d":"1970-01-02"}`)
-	awaitDetail(c, "second", "repeated rows", `"sink"`)
 }

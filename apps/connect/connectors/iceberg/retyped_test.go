@@ -12,16 +12,16 @@ func testRetypedFloats(f *fixture) {
 		write(edgeRecord(2, map[int]edge{0: price, 1: price, 2: price, 3: {`"double"`, "19.99", ""}, 4: price}))
 	f.wantAll(`{"c0":"12345.67","c1":"0.10","c2":"1.234500000000000000","c3":1.5,"c4":"NaN","id":1}`,
 		`{"c0":"19.99","c1":"19.99","c2":"19.990000000000000000","c3":19.99,"c4":"19.99","id":2}`)
-	f.wantDetail("changed values", "")
 }
 
 func testBytesInAStringColumn(f *fixture) {
 	captured := func(id int, e edge) string {
 		return fmt.Sprintf(`{"id":%d}|%s|__debezium.context.taskId=0`, id, edgeRecord(id, map[int]edge{0: e}))
 	}
-	f.open().write(captured(1, edge{`"string"`, `"x"`, ""})).write(captured(2, edge{`"bytes"`, `"AQI="`, ""}))
+	f.open().write(captured(1, edge{`"string"`, `"x"`, ""})).
+		stops(captured(2, edge{`"bytes"`, `"AQI="`, ""}), "t.c0: the bytes become Base64")
+	f.open(chosenTypes + "c0:string").write()
 	f.want(`{"c0":"x","id":1}`, `{"c0":"AQI=","id":2}`)
-	f.wantDetail("changed values", "c0 (1: the bytes become Base64)")
 }
 
 func testFixedFloats(f *fixture) {
@@ -29,9 +29,10 @@ func testFixedFloats(f *fixture) {
 		"iceberg.tables.default-partition-by=c0", createPrefix + inferredProperty + "=false"} {
 		g := newFixture(f.T, f.ice, fmt.Sprint(f.namespace, i))
 		g.open(setting).write(exactRecord(1, edge{`"double"`, "0.1", ""})).
-			write(exactRecord(2, edge{decimalOf(2), "19.99", ""}), exactRecord(3, edge{decimalOf(2), "1.25", ""}))
+			write(exactRecord(3, edge{decimalOf(2), "1.25", ""})).
+			stops(exactRecord(2, edge{decimalOf(2), "19.99", ""}), "t.c0: the number becomes the nearest float")
+		g.open(setting, accepting+"t.c0").write()
 		g.want(`{"c0":0.1,"id":1}`, `{"c0":19.99,"id":2}`, `{"c0":1.25,"id":3}`)
-		g.wantDetail("changed values", "c0 (1: the number becomes the nearest float)")
 	}
 	f.open().write(exactRecord(1, edge{decimalOf(2), "19.99", ""}))
 	f.open(chosenTypes + "c0:double").write(`{"id":2}`)
@@ -48,14 +49,12 @@ func testBooleansAndIntegers(f *fixture) {
 		`{"c0":0,"c1":2,"c2":false,"id":3}`)
 	f.open().write(exactRecord(4, edge{yes.kind, "true", "2"}))
 	f.same([]string{f.texts()["4"]["c0"]}, "2")
-	f.wantDetail("inexact columns", "")
-	f.wantDetail("changed values", "")
 }
 
 func testKeysInAnotherCase(f *fixture) {
-	f.open().write(`{"v":{"aB3x":1}}`, `{"V":{"aB3x":2}}`, `{"v":{"Ab3X":3}}`)
+	f.open().write(`{"v":{"aB3x":1}}`, `{"V":{"aB3x":2}}`).stops(`{"v":{"Ab3X":3}}`, "t.v: a key gets the case")
+	f.open(ignoreCaseSetting + "=true").write()
 	f.want(`{"v":{"aB3x":1}}`, `{"v":{"aB3x":2}}`, `{"v":{"aB3x":3}}`)
-	f.wantDetail("changed values", "1: keycase.t v (1: a key gets the case")
 }
 
 func testEarlierRowsAsTexts(f *fixture) {
@@ -71,5 +70,4 @@ func testPlainBooleans(f *fixture) {
 	f.open(stopping).write(change(1, `"a":2,"b":true,"c":true`), change(2, `"a":0,"b":false,"c":0`)).
 		write(change(3, `"a":true,"b":2,"c":false`))
 	f.want(`{"a":2,"b":1,"c":1,"id":1}`, `{"a":0,"b":0,"c":0,"id":2}`, `{"a":1,"b":2,"c":0,"id":3}`)
-	f.wantDetail("changed values", "")
 }

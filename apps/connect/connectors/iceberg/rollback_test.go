@@ -22,7 +22,7 @@ import (
 var rereadingTests = []func(*fixture){testReplacedTable, testCopyInPlace, testRollbackBeforeTheSink,
 	testRenamedConnector, testOldNameKeepsRunning, testRollbackPastARename, testNewNameForAnEmptiedTable,
 	testOffsetsOfManyPartitions, testAddedPartitions, testOrigins, testSwappedAndRenamed,
-	testAnotherNameAfterUnmarkedRows, testRequestsOfACommit, testEdition05, testPlainBooleans}
+	testAnotherNameAfterUnmarkedRows, testRequestsOfACommit, testPhysicalStrings, testPlainBooleans}
 
 const fromStart = "offsets on: troupe group seek connect-sink t:0=0"
 

@@ -23,7 +23,7 @@ func (x *router) route(r *connect.Record) ([]string, error) {
 	if o.routePath != nil {
 		switch value := fieldAt(r.Value, o.routePath).Value.(type) {
 		case nil:
-			return nil, o.checkTombstone(r)
+			return nil, nil
 		case string:
 			key = value
 		default:
@@ -60,19 +60,26 @@ func (x *router) find(key string) (names []string, err error) {
 	return []string{name}, nil
 }
 
-// checkTombstone refuses one that has no route, if it is the only request to delete a row. That of
-// a change event follows a delete, which has the field source.
-func (o *options) checkTombstone(r *connect.Record) error {
-	if r.Value.Value != nil || o.behavior.skipsUnrouted {
-		return nil
-	}
+// deletesAlone reports whether a tombstone without a route is the only request to delete a row. The
+// tombstone of a change event follows a delete, which has the field source.
+func (o *options) deletesAlone(r *connect.Record) bool {
 	upserts := o.alwaysUpserts("") || slices.ContainsFunc(o.tables, o.alwaysUpserts)
 	routesEvents := len(o.routePath) > 1 && o.routePath[0] == "source"
-	if !upserts || routesEvents || o.operationPath != nil || cdc.IsCaptured(r.Headers) {
-		return nil
+	return upserts && !routesEvents && o.operationPath == nil && !cdc.IsCaptured(r.Headers)
+}
+
+// skipUnrouted handles a change that has no table.
+func (s *session) skipUnrouted(c *change) error {
+	o := s.options
+	switch field := o.config.Text(routeSetting); {
+	case c.op != opTombstone:
+		return s.skip(c.record, field, "the route field is missing, or matches no table", "")
+	case !o.movesRows && o.deletesAlone(c.record):
+		return s.skip(c.record, field, "a tombstone lacks the route field, so its row would stay",
+			"set "+moveSetting+"=true if no two tables share a key, or delete with "+operationSetting)
 	}
-	return misfit{fmt.Errorf("a tombstone lacks the field that %s names, so its row would stay: "+
-		"set %s=true if no two tables share a key, or delete with %s", routeSetting, moveSetting, operationSetting)}
+	s.status.noteSkipped(c.record)
+	return nil
 }
 
 // checkTopics refuses topics that would share a table only because characters are replaced.

@@ -40,10 +40,9 @@ func newSession(ctx context.Context, t *connect.SinkTask) (*session, error) {
 		return nil, err
 	}
 	s := &session{task: t, options: o, places: places{}, workers: workersOf(t), run: rand.Text()[:10],
-		status: status{task: t}, names: map[string]string{}, buffer: newBuffer(ctx, t.Config)}
-	if o.behavior.dropsUnknownFields && !o.evolves {
-		o.rules.Drop = s.status.noteDropped
-	}
+		status: status{task: t, missing: map[string]string{}}, names: map[string]string{},
+		buffer: newBuffer(ctx, t.Config)}
+	o.rules.Losses = t.Losses
 	for p, c := range t.Checkpoints {
 		s.places[p] = newPlace(c)
 	}

@@ -79,7 +79,7 @@ func settings() []connect.Setting {
 		{Name: bufferSetting, Kind: connect.Integer, Default: "67108864", Min: 1 << 20,
 			Doc: "The memory of a task for rows and keys that are not committed."},
 		flag(controlCheckSetting, "true", "Continues after Apache's sink only if that has completed its last commit."),
-		{Name: renameCheckSetting, Default: "true", Choices: []string{"true", "warn", "false"},
+		{Name: renameCheckSetting, Kind: connect.Boolean, Default: "true",
 			Doc: "Refuses to append records that the table has from a connector of another name."},
 		{Name: stringsSetting, Default: "logical", Choices: []string{"logical", "physical"},
 			Doc: "With physical, the string columns of existing tables get times as their numbers."},

@@ -44,6 +44,8 @@ type shape struct {
 	key, oldKey []byte
 	// isPartial is set if the row lacks unchanged values.
 	isPartial bool
+	// omitted names the unchanged values that the table lacks too. They are written as null.
+	omitted []string
 }
 
 func newShape(o *options, name string) shape {
@@ -121,6 +123,7 @@ func (s *shape) findColumns(schema *spec.Schema, names []string) (ids []int, err
 
 func (s *shape) readFields(c *change, keys, metadata []string) {
 	s.fields = c.appendFields(s.fields[:0], c.row)
+	s.omitted = nil
 	c.event.EachExact(cdc.After, func(column string, text []byte) {
 		if f := s.findField(c, column); f != nil {
 			f.Exact = text
@@ -200,7 +203,7 @@ func (s *shape) define(c *change, later []connect.Record, partitioning string) (
 	s.rules.Keys = keys
 	s.borrowFields(c, later, partitioning)
 	d.Properties = map[string]string{}
-	if !s.rules.CoercesValues {
+	if !s.rules.KeepsPhysicalTypes {
 		d.Properties[inferredProperty] = "true"
 	}
 	if s.options.config.Bool(maintainSetting) {

@@ -41,7 +41,7 @@ func testLogicalTypes(f *fixture) {
 		{`"int64","name":"io.debezium.time.Timestamp"`, `1`, `"1970-01-01T00:00:00.001000"`},
 		{`"int64","name":"io.debezium.time.NanoTimestamp"`, `-1`, `"1969-12-31T23:59:59.999999999"`},
 		{`"int64","name":"io.debezium.time.NanoTimestamp"`, `-1000`, `"1969-12-31T23:59:59.999999"`},
-		{`"int64","name":"io.debezium.time.MicroTimestamp"`, `9223372036825200000`, `"9999-12-31T23:59:59.999999"`},
+		{`"int64","name":"io.debezium.time.MicroTimestamp"`, `9223372036825200000`, `"infinity"`},
 		{`"string","name":"io.debezium.time.ZonedTimestamp"`, `"2024-01-01T01:00:00.5+01:00"`, `"2024-01-01T00:00:00.500000Z"`},
 		{`"string","name":"io.debezium.time.IsoDate"`, `"2024-02-29Z"`, `"2024-02-29"`},
 		{`"int32","name":"io.debezium.time.Year"`, `2006`, `2006`},
@@ -132,14 +132,12 @@ func testApacheDefaults(f *fixture) {
 		table.Change{Operation: "append", Summary: map[string]string{"kafka.connect.commit-id": "1"}}))
 	_, err := f.tryOpen("iceberg.tables=t")
 	f.fails(err, "control-iceberg: there is no such topic")
-	f.open("iceberg.tables=t", controlCheckSetting+"=false").
+	f.open("iceberg.tables=t", controlCheckSetting+"=false", accepting+"t.more,t.N").
 		put(`1|{"n":"1","more":2}`, `1|null`, `{"N":2}`, `{"n":5000000000}`).crash()
-	f.open("iceberg.tables=t").write()
+	f.open("iceberg.tables=t", accepting+"t.N").write()
 	f.wantAll(numbered(0, 1)...)
 	f.wantRejected("required", "range")
-	if f.report("fields without a column") == "" {
-		f.Error("the status lacks the dropped fields")
-	}
+	f.wantReport(accepted, "t.more: the table has no column")
 }
 
 func testRefusedTables(f *fixture) {

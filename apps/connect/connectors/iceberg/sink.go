@@ -1,9 +1,9 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -115,7 +115,7 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 		r := &records[i]
 		at := s.session.places[r.From]
 		err := s.add(ctx, r, records[i+1:])
-		if _, isMisfit := errors.AsType[misfit](err); isMisfit {
+		if s.isBadRecord(err) {
 			err = s.reject(ctx, r, at, err)
 		}
 		if err != nil {
@@ -129,6 +129,12 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 		}
 	}
 	return nil
+}
+
+func (s *sink) isBadRecord(err error) bool {
+	_, isMisfit := errors.AsType[misfit](err)
+	_, isLoss := errors.AsType[*connect.LossError](err)
+	return isMisfit && !(isLoss && s.session.options.behavior.stopsAtLosses)
 }
 
 func (s *sink) reject(ctx context.Context, r *connect.Record, at *place, reason error) error {
@@ -153,11 +159,11 @@ func (s *sink) add(ctx context.Context, r *connect.Record, later []connect.Recor
 	switch {
 	case err != nil:
 		return err
-	case c.op == opSkip, names == nil && (c.op == opTombstone || s.session.options.behavior.skipsUnrouted):
+	case c.op == opSkip:
 		s.session.status.noteSkipped(r)
 		return nil
 	case names == nil:
-		return misfit{fmt.Errorf("the field that %s names is missing, or matches no table", routeSetting)}
+		return s.session.skipUnrouted(c)
 	}
 	s.chosen = s.chosen[:0]
 	for _, name := range names {
@@ -172,6 +178,11 @@ func (s *sink) add(ctx context.Context, r *connect.Record, later []connect.Recor
 		}
 		if isWanted {
 			s.chosen = append(s.chosen, t)
+		}
+	}
+	for _, t := range s.chosen {
+		if err := cmp.Or(t.checkLosses(c), s.checkMove(t, c, names)); err != nil {
+			return inTable(t.name, err)
 		}
 	}
 	for _, t := range s.chosen {

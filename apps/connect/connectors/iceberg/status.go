@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/tables/tablestatus"
 	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/format/text"
@@ -31,14 +30,14 @@ func (t *target) noteWaiting(r *connect.Record) {
 
 // status reports the facts about a task.
 type status struct {
-	task       *connect.SinkTask
-	targets    map[string]*target
-	inexact    cdc.Inexact
-	deviations deviations
+	task    *connect.SinkTask
+	targets map[string]*target
+	// missing describes the columns without a field, by table.
+	missing map[string]string
 	// skipped counts the records that the settings leave out.
 	skipped int64
-	// shown has the tables in the status, and dropped the fields without a column.
-	shown, dropped []string
+	// shown has the tables in the status.
+	shown []string
 	// outageBegan is zero without an outage.
 	outageBegan time.Time
 	// unmaintained is the table whose maintenance has failed last.
@@ -66,7 +65,7 @@ func (s *status) showTables() {
 		s.task.Report(tablestatus.Prefix+text.Escape(name), s.describe(s.targets[name]))
 	}
 	s.shown = names
-	s.deviations.show(s.task)
+	s.task.Report("columns without a field", text.Escape(strings.Join(slices.Sorted(maps.Values(s.missing)), ", ")))
 	if s.skipped > 0 {
 		s.task.Report("skipped", strconv.FormatInt(s.skipped, 10))
 	}
@@ -88,11 +87,17 @@ func (s *status) noteSkipped(r *connect.Record) {
 	s.task.Ignore(r)
 }
 
-func (s *status) noteDropped(field string) {
-	field = text.Clip(field, 100)
-	if len(s.dropped) < shownMax && !slices.Contains(s.dropped, field) {
-		s.dropped = append(s.dropped, strings.Clone(field))
-		s.task.Report("fields without a column", text.Escape(strings.Join(s.dropped, ", ")))
+// noteMissing follows the columns for which the latest captured row has no field. The source has
+// dropped or renamed them.
+func (t *target) noteMissing(c *change) {
+	s, sh := &t.session.status, &t.shape
+	if !c.isCaptured || c.row.Schema == nil || c.row.Schema == sh.latest {
+		return
+	}
+	sh.latest = c.row.Schema
+	delete(s.missing, t.name)
+	if names := sh.builder.Missing(); names != nil && len(s.missing) < shownMax {
+		s.missing[t.name] = t.name + " (" + strings.Join(names[:min(len(names), shownMax)], ", ") + ")"
 	}
 }
 

@@ -4,6 +4,7 @@ package iceberg
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/big"
 	"net/http"
@@ -180,7 +181,7 @@ func (f *fixture) texts() map[string]map[string]string {
 }
 
 // TestEdgeValues sends each value into each type of column. DuckDB must read the same value, unless
-// the record was refused or the status has counted the value.
+// the record was refused or has stopped the task.
 func TestEdgeValues(t *testing.T) {
 	ice := servers.StartIceberg(t, servers.StartS3(t))
 	t.Run("GivenColumns", func(t *testing.T) { testGivenColumns(newFixture(t, ice, "given")) })
@@ -198,17 +199,25 @@ func TestEdgeValues(t *testing.T) {
 	})
 }
 
-// send returns "refused", "counted" or "equal", which the reader must still confirm.
+// send returns "refused", also for a stop, or "equal", which the reader must still confirm.
 func (d *driver) send(record string) string {
-	rejected, changed := len(d.f.rejected), d.f.report("changed values")
-	d.put(record).sink.session.status.showTables()
-	switch {
-	case len(d.f.rejected) > rejected:
+	rejected, err := len(d.f.rejected), d.tryPut(record)
+	if _, isLoss := errors.AsType[*connect.LossError](err); isLoss || len(d.f.rejected) > rejected {
 		return "refused"
-	case d.f.report("changed values") != changed:
-		return "counted"
 	}
+	d.f.must(err)
 	return "equal"
+}
+
+// isConvertedTo reports whether a column has the value's own number or truth.
+func (e edge) isConvertedTo(column, got string) bool {
+	written := strings.Trim(e.value, `"`)
+	if truth, err := strconv.ParseBool(written); column == `"boolean"` {
+		return err == nil && got == fmt.Sprint(truth)
+	}
+	a, isNumber := new(big.Rat).SetString(got)
+	b, wasNumber := new(big.Rat).SetString(written)
+	return column != `"string"` && isNumber && wasNumber && a.Cmp(b) == 0
 }
 
 func testGivenColumns(f *fixture) {
@@ -234,13 +243,10 @@ func testGivenColumns(f *fixture) {
 	for id, outcome := range sent {
 		e, c := values[id/len(columns)], columns[id%len(columns)]
 		got, isStored := texts[fmt.Sprint(id)][fmt.Sprint("c", id%len(columns))]
-		isSame := e.isShownAs(got) || e.isDocumentedAs(c.kind, got)
+		isSame := e.isShownAs(got) || e.isDocumentedAs(c.kind, got) || e.isConvertedTo(c.kind, got)
 		if isStored == (outcome == "refused") || (outcome == "equal" && !isSame) || (e == c.first && !isSame) {
 			f.Errorf("%v in a column of %s is %s, and reads %q", e, c.kind, outcome, got)
 			outcome = "wrong"
-		}
-		if outcome == "counted" {
-			f.Logf("counted: %v in a column of %s reads %q", e, c.kind, got)
 		}
 		outcomes[outcome]++
 	}
@@ -268,10 +274,9 @@ func testInferredColumns(f *fixture, e edge, outcomes map[string]int) {
 	for i, outcome := range sent {
 		c, name := columns[i], fmt.Sprint("c", i)
 		got, isStored := texts[fmt.Sprint(i)][name]
-		isSame := e.isShownAs(got) || (e.kind == "" && e.isDocumentedAs(c.kind, got))
-		mayBeCounted := e.kind == "" || e.means == "infinity"
+		isSame := e.isShownAs(got) || (e.kind == "" && (e.isDocumentedAs(c.kind, got) || e.isConvertedTo(c.kind, got)))
 		if isStored == (outcome == "refused") || !c.first.isShownAs(texts["-2"][name]) ||
-			(outcome == "equal" && !isSame) || (outcome == "counted" && !mayBeCounted) {
+			(outcome == "equal" && !isSame) {
 			f.Errorf("%v after %v is %s, and they read %q and %q", e, c.first, outcome, got, texts["-2"][name])
 			outcome = "wrong"
 		}

@@ -133,7 +133,7 @@ func (t *target) repeatWidening(ctx context.Context) error {
 // widen changes a column of next, and then others until the fields fit or the settings are met.
 func (s *shape) widen(m *spec.Metadata, next *spec.Schema, narrow *rows.NarrowError) (err error) {
 	rules := s.rules
-	rules.Drop = func(string) {} // new fields get their columns afterwards
+	rules.SkipsNewFields = true // new fields get their columns afterwards
 	for narrow != nil {
 		column, _ := next.Field(narrow.Column)
 		if !column.Type.PromotesTo(narrow.To) {

@@ -168,7 +168,11 @@ func testLosslessConverters(f *fixture) {
 			topic := fmt.Sprintf("t%d_%d", id, len(class))
 			c.Broker.Write(topic, &kgo.Record{Value: append([]byte{0, 0, 0, 0, byte(id)}, format.payload...)})
 			f.table = f.namespace + "." + topic
-			c.Put(topic, f.settings("connector.class="+class, "topics="+topic, "iceberg.tables="+f.table, soon,
+			consent := accepting
+			if format.kind == sr.TypeProtobuf || (format.kind == sr.TypeJSON && class == apacheClass) {
+				consent += topic
+			}
+			c.Put(topic, f.settings("connector.class="+class, "topics="+topic, "iceberg.tables="+f.table, soon, consent,
 				createSetting+"=true", "value.converter="+format.name+"Converter",
 				"value.converter.schema.registry.url="+c.Broker.RegistryURL())...)
 			if want == "" {
@@ -177,7 +181,7 @@ func testLosslessConverters(f *fixture) {
 				f.await(c, want)
 			}
 			if format.kind == sr.TypeProtobuf {
-				awaitDetail(c, topic, "cut times", map[string]string{"IcebergSink": "1:", apacheClass: "2:"}[class])
+				awaitDetail(c, topic, accepted, topic)
 			}
 		}
 	}

@@ -3,24 +3,44 @@
 package objects
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-func TestInexactColumnsAreReported(t *testing.T) {
+// stop returns the error of a sink that gets records.
+func (b *bench) stop(records []connect.Record, settings ...string) string {
+	return fmt.Sprint(b.openAny(settings...).Put(b.t.Context(), records))
+}
+
+func TestAValueThatOnlyAHeaderHasStopsTheTask(t *testing.T) {
 	b := newBench(t)
-	const row = `{"n":null,"a":["a","b"],"real":"` + cdc.Unavailable + `"}`
-	records := jsonRecords(row, row)
-	for i := range records {
-		for _, h := range [][2]string{{"n", "NaN"}, {"a", "{{a},{b}}"}, {"real", cdc.Unavailable}, {"absent", "NaN"}} {
-			records[i].Headers = append(records[i].Headers, connect.Header{Key: "__troupe.value." + h[0], Value: []byte(h[1])})
+	records := keyed(jsonRecords(`{"n":null,"a":["a","b"],"real":"` + cdc.Unavailable + `"}`))
+	for _, h := range [][2]string{{"n", "NaN"}, {"a", "{{a},{b}}"}, {"real", cdc.Unavailable}, {"absent", "NaN"}} {
+		records[0].Headers = append(records[0].Headers, connect.Header{Key: cdc.After + h[0], Value: []byte(h[1])})
+	}
+	for want, got := range map[string]string{
+		"orders.n: NaN":      b.stop(records, "errors.tolerance=all"),
+		"orders.a: an array": b.stop(records, "accept.loss=orders.n"),
+		"orders.n: ":         b.as(aivenSink()).stop(records, "file.name.template={{key}}", "format.output.type=jsonl"),
+	} {
+		if !strings.HasPrefix(got, want) {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	b.run(records, "format.class=parquet")
-	equal(t, b.status["inexact columns"],
-		"2 columns: orders n (NaN or an infinity becomes null), orders a (an array loses its dimensions and bounds)")
+	equal(t, len(b.run(records, "accept.loss=orders.n,orders.a")), 1)
+	equal(t, len(b.as(confluentSink()).run(records, "store.kafka.headers=true")), 2)
+}
+
+func TestAvroRoundsNoNumberUnasked(t *testing.T) {
+	b := newBench(t)
+	records := jsonRecords(`{"a":0.1,"b":[{"c":18446744073709551615}]}`)
+	equal(t, b.stop(records, "format.class=avro"), "orders.b: Avro rounds a number without a schema to a double; "+
+		"write JSON or Parquet, or accept the loss with accept.loss=orders.b")
+	equal(t, len(b.run(records, "format.class=avro", "accept.loss=orders.b")), 1)
 }
 
 func TestParquetNamesTheRangeOfTimes(t *testing.T) {
@@ -30,10 +50,13 @@ func TestParquetNamesTheRangeOfTimes(t *testing.T) {
 	equal(t, b.rejected, `[0 field "at": its year is outside ±290000, the range of Parquet's timestamps: use JSON or CSV]`)
 }
 
-func TestThePlaceholderOfATextIsReported(t *testing.T) {
+func TestAPlaceholderPassesOnlyInAWholeEvent(t *testing.T) {
 	b := newBench(t)
-	records := jsonRecords(`{"body":"` + cdc.Unavailable + `"}`)
-	records[0].Headers = []connect.Header{{Key: "__debezium.context.connectorLogicalName"}}
-	b.run(records)
-	equal(t, b.status["inexact columns"], "1 column: orders body (an unchanged long value is a placeholder)")
+	const row = `{"body":"` + cdc.Unavailable + `"}`
+	records := jsonRecords(`{"op":"u","source":{},"after":`+row+"}", row)
+	for i := range records {
+		records[i].Headers = []connect.Header{{Key: "__debezium.context.connectorLogicalName"}}
+	}
+	equal(t, b.stop(records[:1]), nil)
+	equal(t, strings.HasPrefix(b.stop(records[1:]), "orders.body: an unchanged long value"), true)
 }

@@ -49,11 +49,8 @@ type sinkBehavior struct {
 	allowsEmptyDelimiters bool
 	// keepsRawPaths puts values into directories unescaped, if a key can hold them.
 	keepsRawPaths bool
-	// namesNullByDefault names the directory of a null field by its default, or else "null".
-	namesNullByDefault bool
-	// readsNumbersAsMillis takes an int32, a float or digits of any length in timestamp.field as
-	// milliseconds.
-	readsNumbersAsMillis bool
+	// namesNullAsText names the directory of a null field "null", instead of as Hive does.
+	namesNullAsText bool
 	// readsTextInUTC takes an ISO time without a zone as UTC. Java takes the zone of the JVM, which
 	// containers have as UTC.
 	readsTextInUTC bool
@@ -78,8 +75,7 @@ func sinkBehaviorOf(c connect.Config) sinkBehavior {
 		ignoresUnusedFields:      true,
 		allowsEmptyDelimiters:    true,
 		keepsRawPaths:            true,
-		namesNullByDefault:       true,
-		readsNumbersAsMillis:     true,
+		namesNullAsText:          true,
 		readsTextInUTC:           true,
 	}
 	switch c.JavaClass() {
@@ -143,7 +139,6 @@ func confluentSink() connect.JavaClass {
 			"behavior.on.null.values":         "fail",
 			"json.decimal.format":             "BASE64",
 			"parquet.layout":                  "avro",
-			"replace.null.with.default":       "true",
 			"report.null.values.to.dlq":       "true",
 			"rotate.file.on.partition.change": "true",
 		},
@@ -252,7 +247,8 @@ func aivenSinkWith(name string, ofStore []connect.Setting) connect.JavaClass {
 			{Name: "format.output.envelope", Kind: connect.Boolean, Default: "true", Doc: "With false, the only field is written without its name."},
 		}, connect.Refused(unsupported, "connect.parquet.avro.*", "connect.parquet.encryption.*", "connect.parquet.crypto.*"),
 			connect.Ignored("connect.parquet.*", "file.prefix.template"),
-			ignoredExcept(append(sinkSettings(), partitionerSettings()...), "rotate.schedule.interval.ms", "buffer.bytes", "avro.codec"))}
+			ignoredExcept(append(sinkSettings(), partitionerSettings()...), "rotate.schedule.interval.ms",
+				"buffer.bytes", "avro.codec", "replace.null.with.default"))}
 }
 
 // aivenSource follows S3SourceConfig of cloud-storage-connectors-for-apache-kafka.
@@ -372,6 +368,7 @@ func sinkDifferences(c connect.Config) []string {
 	for _, setting := range [...]string{"store.kafka.keys", "store.kafka.headers", "json.decimal.format"} {
 		add(!isS3 && !isAiven && c.Has(setting), setting+" is obeyed as on S3, although Java's class may ignore it")
 	}
+	add(!c.Has("replace.null.with.default"), "null stays null in a field that has a default")
 	add(c.Bool("store.kafka.headers"), "a record without headers has an empty list, and is no error")
 	add(c.Text("enhanced.avro.schema.support") == "false", "enums stay enums in Avro and Parquet, and do not become strings")
 	add(isAiven && !o.keepsLatest, "objects are written every rotate.schedule.interval.ms, and {{start_offset}} is the first offset in each")

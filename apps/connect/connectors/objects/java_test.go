@@ -71,16 +71,23 @@ func TestConfluentsDefaults(t *testing.T) {
 	b := own.as(confluentSink())
 	records := recordsOf(structOf("p", price(), "s", optionalText(nil, "new")), connect.Data{}, structOf("q", price()))
 	equal(t, contentsOf(own.run(records)), []string{`{"p":9.50,"s":null} {"q":9.50}`})
-	equal(t, b.run(records), map[string]string{"partition=0/orders+0+0000000000.json": `{"p":"A7Y=","s":"new"}` + "\n",
+	equal(t, b.run(records), map[string]string{"partition=0/orders+0+0000000000.json": `{"p":"A7Y=","s":null}` + "\n",
 		"partition=0/orders+0+0000000002.json": `{"q":"A7Y="}` + "\n"})
 	equal(t, b.rejected, "[1 it is a tombstone, and behavior.on.null.values is fail]")
+	equal(t, contentsOf(b.as(confluentSink()).run(records[:1], "replace.null.with.default=true")),
+		`[{"p":"A7Y=","s":"new"}]`)
+	equal(t, namesOf(b.as(confluentSink()).run(records[:1], "partitioner.class=Field", "partition.field.name=s")),
+		"[s=null/orders+0+0000000000.json]")
+	equal(t, contentsOf(b.as(aivenSink()).run(records[:1], "format.output.type=jsonl", "file.compression.type=none")),
+		`[{"value":{"p":"A7Y=","s":null}}]`)
 	equal(t, b.open("flush.size=3").schedule, "0s")
 	equal(t, contentsOf(b.as(confluentSink()).run(records[2:], "json.decimal.format=NUMERIC")), `[{"q":9.50}]`)
 }
 
 func TestConfluentsNames(t *testing.T) {
 	b := newBench(t)
-	records := jsonRecords(`{"k":"a:b/c","timestamp":0}`, `{"k":null,"timestamp":"86400000"}`, `{"k":"/../x","timestamp":1.0}`)
+	records := jsonRecords(`{"k":"a:b/c","timestamp":0}`, `{"k":null,"timestamp":"0000086400000"}`,
+		`{"k":"/../x","timestamp":1001894400000.0}`)
 	for settings, want := range map[string]string{
 		"partitioner.class=Field partition.field.name=k":                                   "k=%2F.%2E%2Fx/orders+0+2.json k=a:b/c/orders+0+0.json k=null/orders+0+1.json",
 		"directory.delim=_ file.delim=# partition.field.name=unused":                       "topics_orders_partition=0_orders#0#0.json",

@@ -34,6 +34,9 @@ func (s *latestSink) Close() error { return s.store.Close() }
 func (s *latestSink) Put(ctx context.Context, records []connect.Record) (err error) {
 	s.bufferBytes = s.buffer.Bytes()
 	for i := 0; i < len(records) && err == nil; i++ {
+		if loss := s.checkLosses(&s.task.Task, &records[i]); loss != nil {
+			return loss
+		}
 		if fault := s.add(&records[i]); fault != nil {
 			err = s.task.Reject(ctx, &records[i], fault)
 		} else if s.bytes > s.bufferBytes {

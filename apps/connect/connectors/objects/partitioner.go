@@ -192,8 +192,8 @@ func (p *partitioner) appendPartition(dst []byte, r *connect.Record, at time.Tim
 		if !ok {
 			return nil, fmt.Errorf("it has no field %q, which partition.field.name requires", name)
 		}
-		if field.Value == nil && p.behavior.namesNullByDefault {
-			field = javaNull(field.Schema)
+		if field.Value == nil && p.behavior.namesNullAsText {
+			field = connect.String("null")
 		}
 		value, err := format.AppendText(nil, field)
 		if err != nil {
@@ -208,14 +208,6 @@ func (p *partitioner) appendPartition(dst []byte, r *connect.Record, at time.Tim
 		dst = p.appendPair(dst, name, string(value))
 	}
 	return dst, nil
-}
-
-// javaNull returns the value that Java puts into a directory for a null field.
-func javaNull(s *connect.Schema) connect.Data {
-	if s != nil && s.Default != nil {
-		return connect.Data{Schema: s, Value: s.Default}
-	}
-	return connect.String("null")
 }
 
 // fieldAt returns a field by its name, or by names between dots. All fields within null are null.

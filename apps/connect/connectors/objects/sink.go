@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/connectors/objects/store"
-	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/internal/client/bounded"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -30,7 +29,6 @@ type sink struct {
 	directory []byte
 	// written, tombstones and renamed are counts for the status.
 	written, tombstones, renamed int
-	inexact                      cdc.Inexact
 }
 
 func (v service) openSink(ctx context.Context, t *connect.SinkTask) (connect.Sink, error) {
@@ -83,6 +81,9 @@ func (s *sink) put(ctx context.Context, p *partition, r *connect.Record, now tim
 	if err := s.endRepeat(ctx, p, r.Offset); err != nil {
 		return err
 	}
+	if err := s.checkLosses(&s.task.Task, r); err != nil {
+		return err
+	}
 	var fault error
 	switch {
 	case p.repeat != nil:
@@ -90,22 +91,28 @@ func (s *sink) put(ctx context.Context, p *partition, r *connect.Record, now tim
 	case r.Value.Value != nil || s.onNull == "write":
 		fault = s.add(p, r, now)
 	case s.onNull == "ignore" && s.reportsNull:
-		s.task.Ignore(r)
+		s.ignore(r)
 		fault = errors.New("it is a tombstone, and report.null.values.to.dlq is true")
 	case s.onNull == "ignore":
 		s.tombstones++
-		s.task.Ignore(r)
+		s.ignore(r)
 	default:
 		fault = errors.New("it is a tombstone, and behavior.on.null.values is fail")
 	}
 	if fault != nil {
 		return s.task.Reject(ctx, r, fault)
 	}
-	s.inexact.Note(&s.task.Task, r)
 	if s.bytes > s.bufferBytes || p.due != nil && p.due.intentBytes >= intentBytesMax {
 		return s.makeRoom(ctx)
 	}
 	return nil
+}
+
+// ignore leaves out a tombstone. Only a setting that the user wrote accepts the loss of its delete.
+func (s *sink) ignore(r *connect.Record) {
+	if !s.task.Config.Has("behavior.on.null.values") {
+		s.task.Ignore(r)
+	}
 }
 
 // add adds a record to an object. An error is the record's fault.

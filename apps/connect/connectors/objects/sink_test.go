@@ -64,10 +64,14 @@ func newBench(t *testing.T) *bench {
 }
 
 func (b *bench) task(c *connect.Connector, settings ...string) connect.Task {
-	config, err := b.java.NewConfig(append(c.Settings, connect.Setting{Name: "errors.tolerance"}),
+	config, err := b.java.NewConfig(append(c.Settings, connect.Setting{Name: "errors.tolerance"},
+		connect.Setting{Name: connect.AcceptLossSetting}),
 		connecttest.Settings(append([]string{"store.url=" + b.dir}, settings...)...))
 	must(b.t, err)
+	losses, err := connect.NewLosses(config)
+	must(b.t, err)
 	return connect.Task{Count: 1, Config: config, Directories: []string{b.dir}, Log: slog.New(slog.DiscardHandler),
+		Losses: losses,
 		Report: func(name, value string) { b.status[name] = value }}
 }
 

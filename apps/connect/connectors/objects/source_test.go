@@ -98,6 +98,18 @@ func TestSourceFollowsChanges(t *testing.T) {
 	}
 }
 
+func TestSourceRepeatsNothingForAnEncoding(t *testing.T) {
+	b := newBench(t)
+	const western = "file.encoding=windows-1252"
+	b.save("f.txt", "a\nZo\xeb\n")
+	equal(t, b.poll("topic=t", western), `["a" "Zoë"]`)
+	b.offsets["f.txt"].Position["done"] = false
+	got := b.poll("topic=t", "errors.tolerance=all")
+	equal(t, len(got) == 1 && strings.Contains(got[0], "line 2") && strings.Contains(got[0], "file.encoding"), true)
+	b.save("f.txt", "a\nZo\xeb\nb\n")
+	equal(t, b.poll("topic=t", western), `["b"]`)
+}
+
 func TestSourceReadsAFileThatIsDroppedAgain(t *testing.T) {
 	b := newBench(t)
 	name, modified := filepath.Join(b.dir, "f.txt"), time.Now().Add(-time.Hour)

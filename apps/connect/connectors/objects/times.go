@@ -66,11 +66,8 @@ func (p *partitioner) timeOf(r *connect.Record, now time.Time) (time.Time, error
 		if unit == "date" {
 			return time.Date(1970, 1, 1+int(v), 0, 0, 0, 0, p.zone), nil
 		}
-		if p.behavior.readsNumbersAsMillis {
-			return time.UnixMilli(int64(v)), nil
-		}
 	case connect.Number, float64:
-		if millis, err := strconv.ParseFloat(fmt.Sprint(v), 64); err == nil && p.behavior.readsNumbersAsMillis {
+		if millis, err := strconv.ParseFloat(fmt.Sprint(v), 64); err == nil && canBeMillis(millis) {
 			return time.UnixMilli(int64(millis)), nil
 		}
 	case int64:
@@ -90,8 +87,7 @@ func (p *partitioner) timeOf(r *connect.Record, now time.Time) (time.Time, error
 			return t, nil
 		}
 		// Other lengths can be seconds, or a date such as 20240131.
-		canBeMillis := p.behavior.readsNumbersAsMillis || len(v) == len("1700000000000")
-		if millis, err := strconv.ParseInt(v, 10, 64); err == nil && canBeMillis {
+		if millis, err := strconv.ParseInt(v, 10, 64); err == nil && len(v) == len("1700000000000") {
 			return time.UnixMilli(millis), nil
 		}
 		zone := p.zone
@@ -107,6 +103,10 @@ func (p *partitioner) timeOf(r *connect.Record, now time.Time) (time.Time, error
 	}
 	return now, fmt.Errorf("it has no time in the field %q, which timestamp.field names", p.timeField)
 }
+
+// canBeMillis reports whether a number has 13 digits, as the milliseconds of the years 2001 to 2286
+// have. Another can be seconds.
+func canBeMillis(n float64) bool { return n >= 1e12 && n < 1e13 }
 
 // floor rounds a time down to a multiple of a span on the clock of its zone.
 func floor(t time.Time, span time.Duration) time.Time {

@@ -18,8 +18,6 @@ const (
 // behavior lists the changes that a Java class makes to the sink, besides its settings and
 // defaults. The zero value is our own behavior.
 type behavior struct {
-	// replacesNull writes the default of a field in place of null.
-	replacesNull bool
 	// ignoresUnusedLogin accepts a user or a token URL that auth.type does not select.
 	ignoresUnusedLogin bool
 
@@ -45,10 +43,7 @@ func behaviorOf(c connect.Config) behavior {
 	if c.JavaClass() == "" {
 		return behavior{}
 	}
-	b := behavior{
-		replacesNull:       true,
-		ignoresUnusedLogin: true,
-	}
+	b := behavior{ignoresUnusedLogin: true}
 	switch c.JavaClass() {
 	case confluentClass:
 		b.writesStructText = true

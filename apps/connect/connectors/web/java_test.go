@@ -205,3 +205,16 @@ func TestTLSSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestNullStaysNull(t *testing.T) {
+	schema := &connect.Schema{Type: connect.TypeStruct, Fields: []connect.Field{
+		{Name: "agrees", Schema: &connect.Schema{Type: connect.TypeBoolean, Optional: true, Default: true}}}}
+	row := connect.Data{Schema: schema, Value: &connect.Struct{Schema: schema, Values: []any{nil}}}
+	for _, settings := range [][]string{nil, confluent("request.body.format=json"), {"connector.class=" + aivenClass}} {
+		f, err := newBodyFormat(newTask(t, Sink(), append(settings, "http.api.url=http://127.0.0.1:1")...).Config)
+		must(t, err)
+		if got, err := f.encode(&connect.Record{Value: row}); string(got) != `{"agrees":null}` {
+			t.Errorf("%s gives %s, %v", settings, got, err)
+		}
+	}
+}

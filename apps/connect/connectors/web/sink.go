@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
+	"github.com/troupe-broker/troupe/apps/connect/shared/headerless"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -36,7 +37,6 @@ type sink struct {
 	// sent has the progress within this Put, and committed the time of the last commit.
 	sent      connect.Checkpoints
 	committed time.Time
-	inexact   cdc.Inexact
 	// previous has the target of each partition's last record.
 	previous map[connect.Partition]target
 }
@@ -99,10 +99,14 @@ func (s *sink) put(ctx context.Context, records []connect.Record) error {
 	var batch []item
 	size, countMax, sizeMax := 0, s.body.countMax, int(s.Config.Int("batch.max.bytes"))
 	for i := range records {
-		s.inexact.Note(&s.Task, &records[i])
+		if loss := headerless.Check(&s.Task, &records[i]); loss != nil {
+			return cmp.Or(s.deliver(ctx, batch), loss)
+		}
 		next, fault := s.newItem(&records[i])
 		if fault == nil && next.record == nil {
-			s.Ignore(&records[i])
+			if !s.Config.Has("behavior.on.null.values") { // a default is no consent to a lost delete
+				s.Ignore(&records[i])
+			}
 			continue
 		}
 		if fault == nil && s.repeatsDelete(next) {

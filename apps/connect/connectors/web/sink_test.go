@@ -196,3 +196,12 @@ func TestSinkConforms(t *testing.T) {
 	connecttest.TestSink(t, connecttest.Sink{Connector: Sink(), Read: func(string) []string { return r.received() },
 		Settings: func(string) []string { return []string{"http.api.url=" + r.URL, "batch.max.size=20"} }})
 }
+
+func TestNoRequestLacksAnExactValue(t *testing.T) {
+	r := newReceiver(t, accept)
+	r.recordHeaders = []connect.Header{{Key: "__troupe.value.n", Value: []byte("NaN")}}
+	if err := r.put(t, "/", "a=1"); !strings.Contains(fmt.Sprint(err), connect.AcceptLossSetting) {
+		t.Errorf("got %v", err)
+	}
+	r.expect(t, nil)
+}

@@ -60,7 +60,7 @@ func newDecoder(name, start string) (d *decoder, markBytes int) {
 	return &decoder{Transformer: t, isUTF16: markBytes > 0 || strings.HasPrefix(name, "utf-16")}, markBytes
 }
 
-// decode adds bytes, and returns the new text. A character that cannot be decoded is no UTF-8 there.
+// decode adds bytes, and returns the new text. Undecodable bytes become invalid UTF-8.
 func (d *decoder) decode(more []byte, isFinal bool) []byte {
 	const replacement, invalid = "\ufffd", "\xff\xff\xff"
 	d.raw = append(d.raw, more...)

@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	// hourlyPrefix and a snapshot's time in UTC name a tag that the sink expires. It is a stored format.
+	// hourlyPrefix and a time in UTC name a tag that the sink expires: a stored format.
 	hourlyPrefix = "troupe_hourly_"
 	hourMS       = 3600_000
-	// hourlyRefAgeMS keeps other programs from expiring such a tag. If Java's expiry removes a table's
+	// hourlyRefAgeMS keeps other programs from expiring such a tag. If Java's expiry removes the
 	// last tag, it takes that snapshot for rolled back, and can delete files that are still live.
 	hourlyRefAgeMS = 100 * 365 * 24 * hourMS
 )
@@ -40,7 +40,8 @@ func planTags(m *spec.Metadata, branch string, expiring []*spec.Snapshot,
 			name += "_" + branch
 		}
 		_, isTaken := m.Refs[name]
-		if !isWanted[s.ID] || isTaken || slices.ContainsFunc(tags, func(u spec.Update) bool { return u.RefName == name }) {
+		isTaken = isTaken || slices.ContainsFunc(tags, func(u spec.Update) bool { return u.RefName == name })
+		if !isWanted[s.ID] || isTaken {
 			rest = append(rest, s)
 			continue
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// ErrNoColumn is for a field with a value that the table has no place for.
-var ErrNoColumn = errors.New("the table has no column for it")
+// errNoColumn is for a field with a value that the table has no place for.
+var errNoColumn = errors.New("the table has no column for it")
 
 // ErrTwice is for a field that needs a column of its own, as E does beside e.
 var ErrTwice = errors.New("another field of the record has the same column: rename one with ReplaceField")
@@ -128,16 +128,15 @@ func (b *Builder) set(parent *column, values []any, position int, f *Field) (err
 		}
 		// The keys of a nested object can be data, such as IDs.
 		if _, isExact := parent.names.exact[f.Name]; has && !isExact && f.Schema == nil && parent != &b.root {
-			b.changes = append(b.changes, Change{Column: parent.path, Cause: "a key gets the case of its column"})
+			b.noteOtherCase(parent)
 		}
 	}
 	switch {
-	case !has && isEmpty(f.Value):
-	case !has && b.rules.Drop != nil:
-		b.rules.Drop(f.Name)
-		b.changes = append(b.changes, Change{below(parent.path) + f.Name, "the field has no column", false})
+	case !has && (b.rules.SkipsNewFields || isEmpty(f.Value)):
+	case !has && b.rules.Evolves:
+		err = errNoColumn
 	case !has:
-		err = ErrNoColumn
+		err = b.dropField(parent, f.Name)
 	case values[position] != nil, b.rules.IsInferred && parent.parts[position].givenAt == parent.visits:
 		err = ErrTwice
 	case f.IsUnchanged:
@@ -186,9 +185,8 @@ func (c *column) checkRequired(values []any) error {
 }
 
 func (b *Builder) value(c *column, d connect.Data) (any, error) {
-	if d.Value == nil && d.Schema != nil && b.rules.UsesDefaults && d.Schema.Default != nil {
+	if d.Value == nil && d.Schema != nil && b.rules.UsesDefaults {
 		d.Value = d.Schema.Default
-		b.changes = append(b.changes, Change{c.path, "null becomes the default", c.isKey})
 	}
 	switch items, isList := d.Value.([]any); {
 	case d.Value == nil && c.Required:
@@ -215,13 +213,16 @@ func (b *Builder) substitute(c *column, d connect.Data, cause error) (any, error
 	items, isList := d.Value.([]any)
 	entries, isObject := d.Value.(connect.Map)
 	switch {
-	case d.Schema != nil, b.rules.CoercesValues, len(items)+len(entries) > 0:
+	case d.Schema != nil, len(items)+len(entries) > 0:
 	case isList && c.Type.IsNested():
 		return b.value(c, connect.Data{Value: connect.Map{}})
 	case isObject && c.Type.IsNested():
 		return []any{}, nil
 	case d.Value == "" && !c.Required:
-		return nil, b.accept(c, d, errEmpty)
+		cause = b.accept(c, d, errEmpty)
+		if cause == nil {
+			return nil, nil
+		}
 	}
 	return nil, b.refusal(c, d, cause)
 }

@@ -76,7 +76,7 @@ func (t Types) FindOther(s *spec.Schema) (other *NarrowError) {
 	s.Walk(func(f *spec.Field, path string, _ []int) {
 		if c, has := t.find(path); has && other == nil && c.String() != f.Type.String() {
 			other = &NarrowError{Column: f.ID, To: t.complete(path, f.Type),
-				reason: fmt.Sprintf("the column %.200q has the type %v instead of %v", path, f.Type, c.Type)}
+				reason: fmt.Errorf("the column %.200q has the type %v instead of %v", path, f.Type, c.Type)}
 		}
 	})
 	return other

@@ -154,7 +154,7 @@ func (e *evolution) extendObject(column *spec.Field, d connect.Data, isTyped boo
 	}
 	*t = mapType(stringType(), commonType(t.Fields))
 	if column.ID != 0 {
-		e.err = &NarrowError{reason: fmt.Sprintf("the object %.200q has too many keys for a struct", at.path),
+		e.err = &NarrowError{reason: fmt.Errorf("the object %.200q has too many keys for a struct", at.path),
 			Column: column.ID, To: *t, IsAutomatic: true}
 	}
 }

@@ -2,6 +2,7 @@ package rows
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strings"
 
@@ -19,7 +20,8 @@ type loss struct {
 
 func (l *loss) Error() string { return l.cause }
 
-// acceptance names the columns that take a changed value. Each level includes the later levels.
+// acceptance names the columns for which a changed value becomes a [Change]. Each level includes
+// the later levels. Another column is widened or refuses the record, unless the loss is accepted.
 type acceptance uint8
 
 const (
@@ -29,8 +31,7 @@ const (
 	givenColumn
 	// chosenColumn has its type in the settings.
 	chosenColumn
-	// coercingColumn is written with [Rules.CoercesValues].
-	coercingColumn
+	noColumn
 )
 
 var (
@@ -43,19 +44,20 @@ var (
 	errNanos     = &loss{"the time loses its nanoseconds", givenColumn}
 	errDigits    = &loss{"the number loses digits", chosenColumn}
 	errZeros     = &loss{"the text loses its leading zeros or plus sign", chosenColumn}
-	errFraction  = &loss{"the number loses decimal places", coercingColumn}
-	errClock     = &loss{"the value loses its time of day", coercingColumn}
-	errZone      = &loss{"the time loses its offset", coercingColumn}
-	errSeconds   = &loss{"the number looks like seconds, but counts as milliseconds", coercingColumn}
-	errMeaning   = &loss{"the value loses its logical type", coercingColumn}
+	errFraction  = &loss{"the number loses decimal places", noColumn}
+	errClock     = &loss{"the value loses its time of day", noColumn}
+	errZone      = &loss{"the time loses its offset", noColumn}
+	errSeconds   = &loss{"the number looks like seconds, but counts as milliseconds", noColumn}
+	errMeaning   = &loss{"the value loses its logical type", noColumn}
 )
 
 // CauseBase64 loses nothing, but makes the copy of a table differ from its source.
 const CauseBase64 = "the bytes become Base64"
 
-// Change describes a value that a row does not have exactly.
+// Change describes a value that a row does not have exactly. The row must not be stored unless
+// [connect.Losses.Check] allows that.
 type Change struct {
-	Column, Cause string
+	connect.Loss
 	// CanMerge is set for a value of the key if another key could be stored the same.
 	CanMerge bool
 }
@@ -65,8 +67,6 @@ func (b *Builder) Changes() []Change { return b.changes }
 
 func (b *Builder) acceptance(c *column, d connect.Data) acceptance {
 	switch {
-	case b.rules.CoercesValues:
-		return coercingColumn
 	case c.isChosen:
 		return chosenColumn
 	case b.isLookup || !c.followsValue(d):
@@ -80,18 +80,71 @@ func (b *Builder) mayFollow(c *column, d connect.Data) bool {
 	return b.acceptance(c, d) == everyColumn && b.rules.mayReplace(c.ID)
 }
 
-// accept notes a loss that the column takes, and returns any other error.
+func (b *Builder) loss(path, cause, remedy string) connect.Loss {
+	return connect.Loss{Table: b.rules.Topic, Column: path, Cause: cause, Remedy: remedy}
+}
+
+// takes reports whether a column takes a changed value, and is neither widened nor refuses it.
+func (b *Builder) takes(c *column, d connect.Data, l *loss) bool {
+	isAccepted := func() bool { return b.rules.Losses.Accepts(b.loss(c.path, "", "")) }
+	switch {
+	case l.acceptedBy > b.acceptance(c, d):
+		return isAccepted() && !b.canWiden(c, d, l)
+	case !b.mayFollow(c, d):
+		return true
+	}
+	// A user who accepts a substitute for a rare value wants the column to keep its type.
+	return l != errNearest && (isAccepted() || !b.canWiden(c, d, l))
+}
+
+// canWiden reports whether the sink would try a wider column to avoid a loss.
+func (b *Builder) canWiden(c *column, d connect.Data, l *loss) bool {
+	if b.isLookup || !b.rules.Evolves || b.rules.Fixed[c.ID] != nil {
+		return false
+	}
+	narrow, isNarrow := errors.AsType[*NarrowError](b.refusal(c, d, l))
+	return isNarrow && narrow.IsAutomatic
+}
+
+// accept notes a loss that the column takes, and returns any other error. Another form of the same
+// number or boolean is a loss only in a key.
 func (b *Builder) accept(c *column, d connect.Data, err error) error {
 	l, isLoss := err.(*loss)
-	if !isLoss || l.acceptedBy > b.acceptance(c, d) || (l == errNearest && b.mayFollow(c, d)) {
+	if !isLoss || !b.takes(c, d, l) {
 		return err
 	}
 	_, isText := d.Value.(string)
 	canMerge := c.isKey && l != errNearest && (l != errForm || isText)
-	if l != errForm || !c.isChosen || canMerge {
-		b.changes = append(b.changes, Change{c.path, l.cause, canMerge})
+	if l == errForm && !canMerge {
+		return nil
 	}
+	change := Change{b.loss(c.path, l.cause, ""), canMerge}
+	if c.Type.Kind != spec.String {
+		change.Remedy = "choose another type in " + b.rules.TypesSetting
+	}
+	b.changes = append(b.changes, change)
 	return nil
+}
+
+// dropField leaves out a field that has no column and gets none, if the user accepts that.
+func (b *Builder) dropField(parent *column, name string) error {
+	l := b.loss(below(parent.path)+strings.Clone(name), errNoColumn.Error(),
+		"add one or set "+b.rules.EvolveSetting+"=true")
+	if !b.rules.Losses.Accepts(l) {
+		return &connect.LossError{Loss: l}
+	}
+	b.changes = append(b.changes, Change{Loss: l})
+	return nil
+}
+
+// noteOtherCase notes a key of a nested object that goes to a column in another case. The names in
+// a table that the user has created are no data.
+func (b *Builder) noteOtherCase(parent *column) {
+	if b.rules.IsInferred {
+		l := b.loss(parent.path, "a key gets the case of its column", "choose a map in "+b.rules.TypesSetting)
+		l.Consent = b.rules.CaseSetting + "=true"
+		b.changes = append(b.changes, Change{Loss: l})
+	}
 }
 
 // primitive converts a value that is not null. A value of the column's type is not allocated again.
@@ -115,7 +168,8 @@ func (b *Builder) primitive(c *column, d connect.Data) (any, error) {
 		return nil, err
 	}
 	if kind == spec.String && !c.isChosen && isPlainBytes(d) {
-		b.changes = append(b.changes, Change{Column: c.path, Cause: CauseBase64})
+		remedy := "choose string or binary in " + b.rules.TypesSetting
+		b.changes = append(b.changes, Change{Loss: b.loss(c.path, CauseBase64, remedy)})
 	}
 	if err := c.Type.Check(value); err != nil || kind == spec.String {
 		return value, err

@@ -114,9 +114,9 @@ func TestAGivenNumberColumnTakesATimeAsItsNumber(t *testing.T) {
 		value  connect.Data
 		want   string
 	}{
-		{"long", instant, "[1767323045000] <nil> 1"}, {"double", instant, "[1.767323045e+12] <nil> 1"},
-		{"decimal(20, 0)", instant, "[[1 155 124 169 140 136]] <nil> 1"}, {"double", day, "[20455] <nil> 1"},
-		{"decimal(9, 0)", day, "[[79 231]] <nil> 1"}, {"float", instant, "loses digits"},
+		{"long", instant, "[1767323045000] <nil> 0"}, {"double", instant, "[1.767323045e+12] <nil> 0"},
+		{"decimal(20, 0)", instant, "[[1 155 124 169 140 136]] <nil> 0"}, {"double", day, "[20455] <nil> 0"},
+		{"decimal(9, 0)", day, "[[79 231]] <nil> 0"}, {"float", instant, "loses digits"},
 		{"date", instant, "target.type=Date"}, {"date", day, "[20455] <nil> 0"},
 	} {
 		b := (&Rules{}).NewBuilder(icetest.Schema(icetest.Column("v", c.column)), nil)

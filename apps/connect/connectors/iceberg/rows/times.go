@@ -2,6 +2,7 @@ package rows
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"strconv"
@@ -224,7 +225,7 @@ func (r *Rules) ChooseTimes(fields []Field, partitioning string) error {
 				continue
 			}
 			if n, _ := convert.Int64(f.Value); (n >= 1e8 && n < 1e10) || n > latestMicros/1000 {
-				return inField(f.Name, r.adviseUnit(errUnit, f.Name, instant))
+				return inField(f.Name, fmt.Errorf("%w: %s", errUnit, r.unitAdvice(f.Name, instant)))
 			}
 			types[strings.ToLower(f.Name)] = choice{Type: instant}
 		}

@@ -33,23 +33,25 @@ type Rules struct {
 	KeepsPhysicalTypes bool
 	// KeepsPhysicalTexts writes those numbers to the string columns, unless IsInferred is set.
 	KeepsPhysicalTexts bool
-	// CoercesValues takes every loss in a conversion, and changes no column to prevent it.
-	CoercesValues bool
-	Evolves       bool
+	Evolves            bool
 	// IsInferred is set if the sink has chosen the table's types, and so may choose others.
 	IsInferred bool
 	// MixesTypes makes a string column of a column that gets plain JSON of another type.
 	MixesTypes bool
 	Types      Types
-	// TypesSetting is the setting for Types, which errors advise.
-	TypesSetting string
+	// TypesSetting, EvolveSetting and CaseSetting are the names that errors advise.
+	TypesSetting, EvolveSetting, CaseSetting string
 	// Keys has the full names of the columns by which rows are replaced.
 	Keys       []string
 	Partitions []spec.PartitionField
 	// Fixed has the reasons for which columns cannot be replaced, by their IDs.
 	Fixed map[int]error
-	// Drop, unless it is nil, gets the name of each field without a column. That is no error then.
-	Drop func(name string)
+	// SkipsNewFields leaves out the fields without a column, for a row that is not stored.
+	SkipsNewFields bool
+	// Losses has the user's consent, and Topic names the present record's table in it. Topic is
+	// empty for stored rows.
+	Losses *connect.Losses
+	Topic  string
 }
 
 // IsSameName reports whether a field belongs to a column.

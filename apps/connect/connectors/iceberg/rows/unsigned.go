@@ -14,7 +14,7 @@ import (
 // A key keeps the negative number: that is unique too, and its earlier rows are found only by it.
 func (b *Builder) TakesExact(f *Field) bool {
 	position, has := b.root.names.find(f.Name)
-	if !has || b.rules.CoercesValues {
+	if !has {
 		return false
 	}
 	c := &b.root.parts[position]

@@ -14,7 +14,7 @@ const wideScale = 18
 
 // NarrowError is for a value that needs a column of another type.
 type NarrowError struct {
-	reason string
+	reason error
 	// Column is the column's ID.
 	Column int
 	// To is the next type to try. Its nested fields have no IDs.
@@ -23,7 +23,9 @@ type NarrowError struct {
 	IsAutomatic bool
 }
 
-func (e *NarrowError) Error() string { return e.reason }
+func (e *NarrowError) Error() string { return e.reason.Error() }
+
+func (e *NarrowError) Unwrap() error { return e.reason }
 
 func decimalType(scale int) spec.Type {
 	return spec.Type{Kind: spec.Decimal, Precision: spec.PrecisionMax, Scale: scale}
@@ -80,22 +82,27 @@ func (b *Builder) refusal(c *column, d connect.Data, cause error) error {
 	if cause == errClock {
 		err = fmt.Errorf("%w (the transform TimestampConverter with target.type=Date keeps only the date)", err)
 	}
+	advise := func(remedy string) error {
+		if _, isLoss := cause.(*loss); isLoss && r.Topic != "" {
+			return &connect.LossError{Loss: b.loss(c.path, err.Error(), remedy)}
+		}
+		return fmt.Errorf("%w: %s", err, remedy)
+	}
 	switch {
 	case (cause == errSeconds || cause == errUnit) && (c.isChosen || !c.followsValue(d)):
-		return r.adviseUnit(err, c.path, c.Type)
+		return advise(r.unitAdvice(c.path, c.Type))
 	case c.Type.Kind == spec.String:
 		return err
 	case c.isChosen:
-		return fmt.Errorf("%w: choose another type in %s", err, r.TypesSetting)
+		return advise("choose another type in " + r.TypesSetting)
 	}
 	n := &NarrowError{Column: c.ID, To: wider(c.Type, value)}
 	from := c.Type.Kind
 	if (isDecimal && isFloat(from) && c.isInferred) || (from == spec.Boolean && r.isTypedInteger(d)) {
 		n.To = value
 	}
-	n.reason = fmt.Sprintf("%v: add %.200q to %s", err, c.path+":"+n.To.String(), r.TypesSetting)
+	n.reason = advise(fmt.Sprintf("add %.200q to %s", c.path+":"+n.To.String(), r.TypesSetting))
 	switch {
-	case r.CoercesValues:
 	case c.followsValue(d):
 		n.IsAutomatic = d.Schema != nil || n.To.Kind != spec.String || r.MixesTypes
 	case d.Schema != nil:
@@ -108,9 +115,9 @@ func (b *Builder) refusal(c *column, d connect.Data, cause error) error {
 	return n
 }
 
-func (r *Rules) adviseUnit(err error, path string, t spec.Type) error {
-	return fmt.Errorf("%w: add %.200q to %s, or the unit millis, micros or nanos", err,
-		path+":"+t.String()+"(seconds)", r.TypesSetting)
+func (r *Rules) unitAdvice(path string, t spec.Type) string {
+	return fmt.Sprintf("add %.200q to %s, or the unit millis, micros or nanos", path+":"+t.String()+"(seconds)",
+		r.TypesSetting)
 }
 
 // Widen converts a stored row, in place, from a schema in which some columns had other types.
