@@ -30,7 +30,7 @@ func newAivenOptions(c connect.Config) (sinkOptions, error) {
 func aivenFormat(c connect.Config) *format.Format {
 	f := &format.Format{Name: c.Text("format.output.type"), Compression: c.Text("file.compression.type"),
 		Separator: "\n", ReplacesNull: c.Bool("replace.null.with.default"),
-		AvroCodec:    c.Text("avro.codec"), HasAvroLayout: true, HeaderType: headerTypeOf(c),
+		AvroCodec: c.Text("avro.codec"), HasAvroLayout: true, HeaderType: headerTypeOf(c),
 		Envelope: &format.Envelope{Fields: c.List("format.output.fields"), IsBare: !c.Bool("format.output.envelope"),
 			HasRawValues: c.Text("format.output.fields.value.encoding") == "none"}}
 	switch {

@@ -62,7 +62,8 @@ func exceedsDouble(value any) bool {
 	case connect.Number:
 		f, err := strconv.ParseFloat(string(v), 64)
 		digits, _ := cdc.SplitNumber(make([]byte, 0, 32), []byte(v))
-		return err == nil && !cdc.PrintsAs(f, 64, digits, true) // the encoder refuses a number out of range
+		// The encoder refuses a number that is out of range.
+		return err == nil && !cdc.PrintsAs(f, 64, digits, true)
 	case []any:
 		return slices.ContainsFunc(v, exceedsDouble)
 	case connect.Map:
