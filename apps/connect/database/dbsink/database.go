@@ -50,7 +50,9 @@ func (d *Dialect) CheckColumn(name string) error {
 type Server struct {
 	// Database is the one that the URL names.
 	Database string
-	Dial     func(ctx context.Context, o *Options) (Database, error)
+	// ReadsStrings is set if the URL asks the database to parse strings for columns of any type.
+	ReadsStrings bool
+	Dial         func(ctx context.Context, o *Options) (Database, error)
 }
 
 // Database is a connection on which every wait has a timeout. One goroutine uses it at a time.

@@ -36,12 +36,15 @@ func (e *Encoding) Lose(l *connect.Loss) {
 	}
 }
 
-// Coerce is [Encoding.Lose] for a change that trust.values leaves to the database.
+// Coerce is [Encoding.Lose] for a change that trust.values leaves to the database. A string is
+// no loss if the URL asks the database to read it.
 func (e *Encoding) Coerce(l *connect.Loss) {
-	if e.Field != nil && e.Defers(e.Field.Schema) {
-		l = lossTrusted
+	switch {
+	case e.Field == nil || !e.Defers(e.Field.Schema):
+		e.Lose(l)
+	case e.IsLenient:
+		e.Lose(lossTrusted)
 	}
-	e.Lose(l)
 }
 
 // loseKey notes a loss that counts only if rows are found by the field.

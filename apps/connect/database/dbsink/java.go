@@ -40,6 +40,8 @@ type behavior struct {
 	hasShortStrings bool
 	// writesBooleansAsBits gives MySQL's columns of text 1 and 0 instead of true and false.
 	writesBooleansAsBits bool
+	// passesStringType obeys stringtype=unspecified in a URL, as PostgreSQL's driver does.
+	passesStringType bool
 	// followsShiftedDates is set if Java's class applies db.timezone to dates, so that a table from
 	// its time can have other keys.
 	followsShiftedDates bool
@@ -58,6 +60,7 @@ func behaviorOf(c connect.Config) behavior {
 			skipsSchemaChanges:   true,
 			refusesCloudEvents:   true,
 			writesBooleansAsBits: true,
+			passesStringType:     true,
 		}
 	case strings.TrimSpace(c.Text("connector.class")) == debeziumClass:
 		// This name chooses the tables with our behavior too, as for a connector of release 0.3.0.
@@ -67,6 +70,7 @@ func behaviorOf(c connect.Config) behavior {
 			splitsNamesAtDots:    true,
 			hasShortStrings:      c.JavaClass() == aivenClass,
 			writesBooleansAsBits: true,
+			passesStringType:     true,
 			followsShiftedDates:  true,
 		}
 	}

@@ -31,6 +31,8 @@ type Conversions struct {
 	Rounds bool
 	// IsLenient leaves all else about such a value to the database too.
 	IsLenient bool
+	// ReadsStrings does so for plain strings. Only the URL of a Java class asks for it.
+	ReadsStrings bool
 	// WritesBooleansAsBits has the value of the same field of [behavior].
 	WritesBooleansAsBits bool
 	// mayHaveShiftedDates is set if Java's sink would apply db.timezone to dates, and ours does not.
@@ -60,7 +62,9 @@ func newConversions(c connect.Config) (Conversions, error) {
 
 // Defers reports whether the database alone decides if a value fits. Java's sinks write none
 // without a schema.
-func (v Conversions) Defers(s *connect.Schema) bool { return v.IsLenient && s != nil }
+func (v Conversions) Defers(s *connect.Schema) bool {
+	return s != nil && (v.IsLenient || (v.ReadsStrings && s.Type == connect.TypeString && s.Name == ""))
+}
 
 // adaptFields applies the settings that give a field another value, type or name.
 func (o *Options) adaptFields(r *Row) {

@@ -45,6 +45,7 @@ func (e *Encoding) Tolerate(s *connect.Schema, reason error, isKey, isTime bool)
 	switch {
 	case reason == nil, !e.Defers(s) && (!isRounded || !mayRound):
 		return reason
+	case e.Defers(s) && !e.IsLenient: // the URL asks the database to read the string
 	case isRounded && !isKey:
 		e.Lose(lossRounded)
 	case !errors.Is(reason, ErrRange): // the server refuses such a value

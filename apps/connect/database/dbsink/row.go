@@ -135,8 +135,8 @@ func (o *Options) readRow(r *Row, record *connect.Record) error {
 	o.readExact(r, image)
 	switch {
 	case !r.hasNullKey():
-	case r.Op == OpInsert && r.Fields[0].Schema != nil: // it finds no row, and the database may fill it in
-	case !o.Defers(r.Fields[0].Schema):
+	case r.Op == OpInsert && r.Fields[0].Schema != nil: // the database may fill it in
+	case !o.IsLenient || r.Fields[0].Schema == nil:
 		return errors.New("a field of the key is null")
 	case r.Op == OpUpsert: // it equals no key
 		r.Op = OpInsert

@@ -203,6 +203,7 @@ func (o *Options) setValues(c connect.Config) (err error) {
 		o.timestampSchema = &listedNanos
 	}
 	o.Conversions, err = newConversions(c)
+	o.ReadsStrings = o.behavior.passesStringType && o.server != nil && o.server.ReadsStrings
 	return err
 }
 

@@ -96,7 +96,7 @@ func (e *encoder) takesExact(c *column, f *dbsink.Field) bool {
 	case c.kind == "bigint" && c.isUnsigned && cdc.IsUnsigned(f.Data, f.Exact):
 		return true
 	case e.Types == dbsink.ConnectTypes && c.family != timeFamily &&
-		strings.HasPrefix(dbsink.LogicalName(f.Schema), "io.debezium.time."): // the column has the field's number
+		strings.HasPrefix(dbsink.LogicalName(f.Schema), "io.debezium.time."): // it stores the number
 		return false
 	}
 	return f.Value == nil || e.IsFromMySQL()

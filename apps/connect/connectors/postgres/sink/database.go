@@ -36,7 +36,7 @@ type database struct {
 
 func dial(ctx context.Context, server *postgres.Server, o *dbsink.Options) (dbsink.Database, error) {
 	session := *server
-	if o.IsLenient { // the server's order of day and month stays
+	if o.IsLenient || o.ReadsStrings { // the server's order of day and month stays
 		session.Parameters = map[string]string{"DateStyle": "ISO"}
 		maps.Copy(session.Parameters, server.Parameters)
 	}

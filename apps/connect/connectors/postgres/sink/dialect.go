@@ -3,6 +3,7 @@ package sink
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -43,7 +44,14 @@ func locate(t *connect.Task) (*dbsink.Server, error) {
 		return nil, err
 	}
 	open := func(ctx context.Context, o *dbsink.Options) (dbsink.Database, error) { return dial(ctx, server, o) }
-	return &dbsink.Server{Database: server.Database.Text, Dial: open}, nil
+	return &dbsink.Server{Database: server.Database.Text, ReadsStrings: readsStrings(t.Config), Dial: open}, nil
+}
+
+// readsStrings reports whether the user has given the driver stringtype=unspecified.
+func readsStrings(c connect.Config) bool {
+	_, query, _ := strings.Cut(strings.TrimSpace(c.Text("connection.url")), "?")
+	return slices.Contains(strings.Split(strings.ToLower(query), "&"), "stringtype=unspecified") ||
+		strings.EqualFold(c.Text("connection.stringtype"), "unspecified")
 }
 
 func quote(name string) string { return dbsink.TableName{Table: name}.String() }

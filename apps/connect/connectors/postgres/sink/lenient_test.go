@@ -54,6 +54,19 @@ func testJavaFit(f *fixture) {
 	f.want("SELECT day FROM t WHERE id = 5", "2024-02-01")
 }
 
+// testStringType leaves strings to PostgreSQL, and nothing else.
+func testStringType(f *fixture) {
+	f.exec("CREATE TABLE t (id int PRIMARY KEY, day date)")
+	settings := []string{"connection.url=" + f.url + "&stringtype=unspecified", "table.name.format=t",
+		"insert.mode=upsert", "pk.mode=record_value", "pk.fields=id"}
+	padded := flattened(`id|string|||"007"`, `day|string|||"03/25/2024"`)
+	f.open("own", settings...).wantRejected(padded, `the column "id"`)
+	d := f.openAs(confluentClass, "java", settings...)
+	d.write(flattened(`id|string|||"7"`, `day|string|||"2020-01-01"`), padded)
+	d.wantRejected(flattened(`id|double|||2.5`), "rounded")
+	f.want("TABLE t", "7|2024-03-25")
+}
+
 func testJavaEffects(f *fixture) {
 	f.exec(`CREATE TABLE t (id int PRIMARY KEY, v int); CREATE TABLE child (id int REFERENCES t ON DELETE CASCADE);
 		CREATE TABLE kid () INHERITS (t); CREATE TABLE audit (v int);

@@ -51,8 +51,8 @@ func (t *table) NewShape(r *dbsink.Row) (*dbsink.Shape, error) {
 		return nil, dbsink.BadRecord{Reason: dbsink.ErrNoFields}
 	}
 	s.IsOrdered = t.isOrdered || slices.ContainsFunc(s.columns[:s.Keys], func(c *column) bool { return c.hasSpellings })
-	if t.isTrusted {
-		s.KeepsAll = t.Effects != "" // a trigger may count the changes
+	s.KeepsAll = t.isTrusted && t.Effects != "" // a trigger may count the changes
+	if t.readsValues {
 		// The database may read "07" as 7, or round two keys to one.
 		for i, c := range s.columns[:s.Keys] {
 			_, isInteger := convert.Int64(r.Fields[i].Value)

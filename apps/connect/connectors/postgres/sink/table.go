@@ -32,6 +32,8 @@ type table struct {
 	isPlain bool
 	// isTrusted is [dbsink.Options.TrustsTables].
 	isTrusted bool
+	// readsValues is set if the settings let the database convert values.
+	readsValues bool
 	// takesCopy is not set for views, with rules, and under row-level security.
 	takesCopy bool
 
@@ -130,6 +132,7 @@ func (db *database) describe(ctx context.Context, name dbsink.TableName) (*table
 	t.only = t.SQL
 	t.isView = first[14] == "v"
 	t.isTrusted = db.options.TrustsTables
+	t.readsValues = db.options.IsLenient || db.options.ReadsStrings
 	if first[20] == "t" {
 		t.Refusal = errors.New(t.explainRowSecurity())
 	}
