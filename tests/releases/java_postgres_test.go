@@ -71,9 +71,10 @@ func TestJavaPostgresOffsets(t *testing.T) {
 		db.run(t, "INSERT INTO orders VALUES (4, 'e'); ALTER TABLE items RENAME note TO remark;")
 		succeed(t, "PUT", w.url+"/connectors/capture/resume", nil)
 		awaitChanges(t, b, "orders", "r1", "r2", "c3", "u1", "c4")
-		// Only Debezium's class captures logical messages, and does not read an altered table again.
+		awaitChanges(t, b, "items", "r1", "r1") // the altered table is read again
+		// Only Debezium's class captures logical messages.
 		db.run(t, "SELECT pg_logical_emit_message(true, 'note', 'a'); INSERT INTO items VALUES (2, 'b');")
-		awaitChanges(t, b, "items", "r1", "c2")
+		awaitChanges(t, b, "items", "r1", "r1", "c2")
 		await(t, "the logical message", func() string {
 			if messages := clients(b.NewClient).values(t, "shop.message"); len(messages) != 1 {
 				return fmt.Sprint("the topic has ", messages)
