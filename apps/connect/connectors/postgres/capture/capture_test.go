@@ -312,3 +312,12 @@ func testStatus(r *rig) {
 	r.equal(r.value("SELECT count(*) FROM pg_publication"), "0")
 	r.equal(r.value("SELECT count(*) FROM pg_event_trigger"), "0")
 }
+
+// TestPostgres13 has the oldest version that the manual promises. pgx no longer tests it.
+func TestPostgres13(t *testing.T) {
+	t.Parallel()
+	server := servers.StartPostgres13(t, "autovacuum=off")
+	t.Run("generated", func(t *testing.T) { testGeneratedColumns(newRig(t, server, "generated")) })
+	t.Run("unkeyed", func(t *testing.T) { testDroppedKeyStaysWritable(newRig(t, server, "unkeyed")) })
+	t.Run("extension", func(t *testing.T) { testSyncKeyOfAnExtension(newSyncRig(t, server, "extension")) })
+}

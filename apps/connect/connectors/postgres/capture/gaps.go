@@ -120,26 +120,37 @@ func (s *tableState) repair(t *listed, missed string) {
 	}
 }
 
-// refill prepares the reading of a table into a topic that has earlier rows, which may be gone.
-func (s *tableState) refill(t *listed) {
+// takeTruncate reports whether the reading of a table begins with a truncate, since its topic has
+// rows that may be gone. The table must be locked, or another could take its name before that event.
+func (s *tableState) takeTruncate(t *listed) bool {
+	l := s.at.Layouts[t.OID]
+	if _, isRead := s.read[t.OID]; (isRead && !l.IsReading) || s.at.ReadUpTo != nil {
+		return false
+	}
+	if !s.refill(t) && !l.BeginsWithTruncate {
+		return false
+	}
+	l.BeginsWithTruncate = false
+	l.IsPartial = l.IsReading
+	s.setLayout(t.OID, l)
+	return true
+}
+
+// refill forgets the former tables of a name, and reports whether a truncate can remove their rows.
+// If not, "missing deletes" has named them.
+func (s *tableState) refill(t *listed) bool {
 	name := t.String()
 	isEarlier := func(f formerTable) bool { return f.Name == name }
 	if !slices.ContainsFunc(s.at.Former, isEarlier) || s.options.readsOnce(name) {
-		return
+		return false
 	}
 	s.at.Former = slices.DeleteFunc(slices.Clone(s.at.Former), isEarlier)
 	if !t.hasKey() {
 		s.stop(s.options.Losses.Check(connect.Loss{Table: name, Remedy: "add a primary key",
 			Cause: "it must be read again, and without a key its copies would get their rows twice"}))
-		return
+		return false
 	}
-	if s.options.Skips("t") || s.options.Skips("d") || s.hasCompactedTopic(t) {
-		return // "missing deletes" names it
-	}
-	l := s.at.Layouts[t.OID]
-	l.BeginsWithTruncate = true
-	l.IsPartial = l.IsReading
-	s.setLayout(t.OID, l)
+	return !s.options.Skips("t") && !s.options.Skips("d") && !s.hasCompactedTopic(t)
 }
 
 func (s *tableState) hasCompactedTopic(t *listed) bool {

@@ -305,7 +305,6 @@ func (s *tableState) restartAltered(l *listing) {
 		kept := layout{Columns: old.Columns, Key: old.Key, Excluded: old.Excluded, IsReading: hasRows, IsPartial: isPartial}
 		kept.Renamed = old.Renamed
 		kept.BeginsWithTruncate = old.BeginsWithTruncate || old.NeedsTruncate
-		kept.IsPartial = kept.IsPartial || (hasRows && kept.BeginsWithTruncate)
 		s.at.Layouts[oid] = s.options.nextLayout(kept, t)
 		if hasRows {
 			s.setRead(oid, t.membership)

@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -65,14 +66,12 @@ func (s *source) beginTable(ctx context.Context, n *snapshot, l *listed, progres
 		return nil, 0, err
 	}
 	s.tables.reportFindings(t)
-	if layout := s.at.Layouts[l.OID]; layout.BeginsWithTruncate {
-		layout.BeginsWithTruncate = false
-		s.tables.setLayout(l.OID, layout)
+	if s.tables.takeTruncate(l) {
 		source := s.sender.newSource(t, &n.source)
 		source.Values[core.SourceSnapshot] = "false"
 		err = s.events.AddTruncate(ctx, s.task, &t.Table, source)
 	}
-	return t, bytes, err
+	return t, bytes, cmp.Or(s.tables.failure, err)
 }
 
 func (s *source) readTable(ctx context.Context, n *snapshot, l *listed, progress string) error {

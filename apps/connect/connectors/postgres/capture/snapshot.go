@@ -162,7 +162,6 @@ func (s *tableState) unread(l *listing) (tables []*listed) {
 		} else if s.at.ReadUpTo != nil && s.at.ReadUpTo.Table == t.OID {
 			tables = slices.Insert(tables, 0, t)
 		} else {
-			s.refill(t)
 			tables = append(tables, t)
 		}
 	}
