@@ -47,7 +47,8 @@ func (d *database) createAllInserts(ctx context.Context, p *publication) error {
 
 // mayCreateAllInserts tries it, since providers give that right to other roles than superusers.
 func (d *database) mayCreateAllInserts(ctx context.Context) (bool, error) {
-	err := d.exec(ctx, "BEGIN; CREATE PUBLICATION "+quote(d.ledgerName()+"_trial")+" FOR ALL TABLES WITH (publish = '')")
+	err := d.exec(ctx, "BEGIN; CREATE PUBLICATION "+quote(d.ledgerName()+"_trial")+
+		" FOR ALL TABLES WITH (publish = '')")
 	if err != nil && postgres.SQLState(err) == "" {
 		return false, err
 	}

@@ -83,7 +83,8 @@ func TestGeneratedColumnsOfPostgres18(t *testing.T) {
 	r.drain()
 	r.equal(r.value("SELECT string_agg(pubgencols::text, '') FROM pg_publication WHERE pubinsert"), "sss")
 	r.exec("INSERT INTO a VALUES (1); INSERT INTO bare2 VALUES (1); UPDATE bare2 SET id = 2")
-	r.expect(r.drain(), "a c {id:1} null {id:1,v:2,s:3}", "bare2 c null null {id:1,s:3}", "bare2 u null {id:1,s:3} {id:2,s:4}")
+	r.expect(r.drain(), "a c {id:1} null {id:1,v:2,s:3}", "bare2 c null null {id:1,s:3}",
+		"bare2 u null {id:1,s:3} {id:2,s:4}")
 }
 
 func testOperatorsOutsideTheSearchPath(r *rig) {
