@@ -28,7 +28,7 @@ import (
 
 // lossNames are written out, because operators' own alert rules have them as labels.
 var lossNames = []string{"lost", "missing rows", "missing deletes", "missing values", "missing changes",
-	"replaced table", "unverified", "created late", "inexact keys", "deleted rows", "dropped truncate", "moved keys"}
+	"replaced table", "unverified", "created late", "deleted rows", "moved keys"}
 
 type idleSource struct{}
 

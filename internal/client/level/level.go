@@ -15,9 +15,6 @@ import (
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
-// The levels of the releases that have begun an edition of connectors.
-const Release040, Release050, Release060 = 4, 5, 6
-
 // ErrTooOld is the error for a Troupe below protocol.FloorLevel.
 var ErrTooOld = errors.New("the cluster is too old")
 

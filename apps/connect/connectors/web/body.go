@@ -92,13 +92,13 @@ func (f *bodyFormat) asText(d connect.Data) ([]byte, error) {
 	if f.behavior.writesStructText {
 		return convert.AppendSinkText(nil, d), nil
 	}
-	return convert.AppendSinkJSON(nil, d, f.decimals, false)
+	return convert.AppendSinkJSON(nil, d, f.decimals)
 }
 
 // encode returns the part of a body for the value of a record.
 func (f *bodyFormat) encode(r *connect.Record) (value []byte, err error) {
 	if f.isJSON && (f.behavior.quotesJSONText || !isJSONText(r.Value.Value)) {
-		value, err = convert.AppendSinkJSON(nil, r.Value, f.decimals, false)
+		value, err = convert.AppendSinkJSON(nil, r.Value, f.decimals)
 	} else {
 		value, err = f.asText(r.Value)
 	}

@@ -19,18 +19,16 @@ const (
 
 // The details with a severity. Workers store these names, and metrics have them as labels.
 const (
-	Lost            = "lost"
-	MissingRows     = "missing rows"
-	MissingDeletes  = "missing deletes"
-	MissingValues   = "missing values"
-	MissingChanges  = "missing changes"
-	ReplacedTable   = "replaced table"
-	Unverified      = "unverified"
-	CreatedLate     = "created late"
-	InexactKeys     = "inexact keys"
-	DeletedRows     = "deleted rows"
-	DroppedTruncate = "dropped truncate"
-	MovedKeys       = "moved keys"
+	Lost           = "lost"
+	MissingRows    = "missing rows"
+	MissingDeletes = "missing deletes"
+	MissingValues  = "missing values"
+	MissingChanges = "missing changes"
+	ReplacedTable  = "replaced table"
+	Unverified     = "unverified"
+	CreatedLate    = "created late"
+	DeletedRows    = "deleted rows"
+	MovedKeys      = "moved keys"
 
 	Outage       = "outage"
 	BlockedWrite = "blocked"
@@ -54,7 +52,7 @@ const RetainedWAL = "retained WAL"
 // declared has the details of each severity, the gravest first.
 var declared = map[Severity][]string{
 	Loss: {Lost, MissingRows, MissingDeletes, MissingValues, MissingChanges, ReplacedTable, Unverified, CreatedLate,
-		InexactKeys, DeletedRows, DroppedTruncate, MovedKeys},
+		DeletedRows, MovedKeys},
 	Delay: {Outage, BlockedWrite, Busy, Backlog},
 	Risk:  {UnlimitedWAL, UnprotectedMigrations, FullIdentity, SynchronousStandby, InheritedRows},
 }

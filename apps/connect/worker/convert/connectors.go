@@ -3,10 +3,9 @@ package convert
 import "github.com/troupe-broker/troupe/sdk/connect"
 
 // AppendSinkJSON appends data as a sink writes it. decimals is BASE64 or NUMERIC, as for
-// JsonConverter, or empty for the numbers of [AppendReadableJSON]. replacesNull writes the default
-// of a field in place of null.
-func AppendSinkJSON(dst []byte, d connect.Data, decimals string, replacesNull bool) ([]byte, error) {
-	w := jsonWriter{hasNumericDecimals: decimals != "BASE64", hasNumericVariables: decimals == "", prefersDefault: replacesNull}
+// JsonConverter, or empty for the numbers of [AppendReadableJSON].
+func AppendSinkJSON(dst []byte, d connect.Data, decimals string) ([]byte, error) {
+	w := jsonWriter{hasNumericDecimals: decimals != "BASE64", hasNumericVariables: decimals == ""}
 	return w.appendData(dst, d)
 }
 

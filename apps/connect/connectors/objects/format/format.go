@@ -137,7 +137,7 @@ func (l *lines) Add(d connect.Data) (err error) {
 		separator = l.Separator
 		data, err = appendRaw(data, d.Value, cmp.Or(strings.TrimSuffix(l.Part, "s"), "value"))
 	} else {
-		data, err = convert.AppendSinkJSON(data, d, l.Decimals, false)
+		data, err = convert.AppendSinkJSON(data, d, l.Decimals)
 	}
 	if err == nil {
 		l.last = len(l.data)
