@@ -121,7 +121,7 @@ func (s *tableState) repair(t *listed, missed string) {
 }
 
 // takeTruncate reports whether the reading of a table begins with a truncate, since its topic has
-// rows that may be gone. The table must be locked, or another could take its name before that event.
+// rows that may be gone. The table must be locked, or another could take its name first.
 func (s *tableState) takeTruncate(t *listed) bool {
 	l := s.at.Layouts[t.OID]
 	if _, isRead := s.read[t.OID]; (isRead && !l.IsReading) || s.at.ReadUpTo != nil {

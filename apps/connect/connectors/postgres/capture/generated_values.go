@@ -14,8 +14,7 @@ import (
 
 // generatedValues gives the events of a batch the generated columns that pgoutput leaves out, with
 // a few queries for each table. The server computes them from the change's own values. If it
-// cannot, they are looked up, and are those of now: any later change of the row follows in the
-// stream.
+// cannot, they are looked up, and can be ahead: any later change of the row follows in the stream.
 type generatedValues struct {
 	db      *database
 	events  *core.Events

@@ -51,7 +51,7 @@ func (d *database) list(ctx context.Context, p *publication, k *keeper, r recall
 // adds reports whether the connector adds tables to a publication.
 func (o *options) adds(p *publication) bool { return o.manages(p) || o.extends(p) }
 
-// readChosen gives a listing all tables, and returns those that the settings name.
+// readChosen gives a listing all tables, and returns the tables that the settings name.
 func (d *database) readChosen(ctx context.Context, p *publication, k *keeper, l *listing) (
 	chosen []*listed, err error) {
 	// The ledgers come first, since the event trigger commits an entry together with its identity.

@@ -96,7 +96,7 @@ const lossGrace = 30 * time.Second
 // lastingLosses has the time at which each present loss was first found.
 type lastingLosses map[connect.Loss]time.Time
 
-// next takes the present losses, and returns those that have outlasted the grace.
+// next takes the present losses, and returns the losses that have outlasted the grace.
 func (old lastingLosses) next(losses []connect.Loss, now time.Time) (next lastingLosses, due []connect.Loss) {
 	next = lastingLosses{}
 	for _, loss := range losses {

@@ -116,7 +116,7 @@ func (s *source) readSnapshot(ctx context.Context, n *snapshot) error {
 // A table that gains a key is read again, since its updates were not published before.
 func continues(old membership, l *listed) bool {
 	isMoved := (old < 0) != (l.membership < 0)
-	return old == l.membership || old == 0 || l.membership == 0 || isMoved && (l.membership < 0 || !l.hasKey())
+	return old == l.membership || old == 0 || l.membership == 0 || (isMoved && (l.membership < 0 || !l.hasKey()))
 }
 
 // isComplete reports whether all changes of a table have been published since it was read.
