@@ -57,7 +57,7 @@ func TestATableIsCopiedExactlyOnceWhileEverythingIsKilled(t *testing.T) {
 	put(t, p.workers[1].rest, "copy", databaseSinkSettings(p.target, kindsTopic, "kinds"), []string{"tasks.max=2"})
 	put(t, p.workers[0].rest, "archive", p.bucket.Settings(), []string{"connector.class=S3Sink",
 		"topics=" + kindsTopic, "format.class=io.confluent.connect.s3.format.parquet.ParquetFormat", "flush.size=500",
-		"rotate.schedule.interval.ms=500", "tasks.max=2"})
+		"rotate.schedule.interval.ms=500", "tasks.max=2", "accept.loss=" + kindsTopic})
 	p.killEach(rand.New(rand.NewPCG(*seed, 0)))
 	stopLoad()
 
