@@ -42,3 +42,19 @@
   reason: An edition hid a queue's rules, which are ordinary settings now.
   patterns:
     - '^queue describe mail .*\.settings\.share\.edition: \[text\] became \[\]$'
+
+- script: sources
+  reason: Editions and their settings kept a connector's lossy defaults.
+  patterns:
+    - 'connect plugins PostgresSink .*: lost (interval\.seconds|troupe\.edition)$'
+    - 'connect plugins PostgresSink .* > (rename\.check|tables\.merge) > type: "STRING" became "BOOLEAN"$'
+
+- script: sinks
+  reason: Under Java's names, 2.5 was stored as 2, the key "007" replaced the row 7, and texts were cut or guessed.
+  patterns:
+    - 'consume bad-(debezium|stock) .*: gained \{"payload":\{"id":"(007|8|9|11)",'
+    - 'consume bad-texts .*: gained \{"payload":\{"id":[345],'
+    - "'table (debezium|stock) order by 1'.*: (lost (7\\|99|8\\|2|9\\|1|11\\|.N)|gained 7\\|1)\\|[0-9.]+$"
+    - "'table texts order by 1'.*: lost [345]\\|"
+    - 'connect run sinks\.yaml .* > (debezium|stock) > (records: 6 became 2|skipped: 4 became 8)$'
+    - 'connect run sinks\.yaml .* > texts > (records: 5 became 2|skipped: 1 became 4)$'
