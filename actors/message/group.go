@@ -9,8 +9,8 @@ import (
 
 // Messages between client connections and the coordinators of groups. A coordinator runs where its
 // partition of __consumer_offsets is led, and clients find it by FindCoordinator, so that most of
-// these messages stay on one node (wire_tags.go lists those that do not). Every request may also
-// be answered by *CoordinatorInactive.
+// these messages stay on one node (wire_tags.go lists the others). Every request may also be
+// answered by *CoordinatorInactive.
 
 // OffsetsTopic is the internal topic that stores groups and their offsets.
 const OffsetsTopic = "__consumer_offsets"

@@ -41,7 +41,9 @@ func TestHazards(t *testing.T) {
 	second := func(kind string) Proposal { return protoMessage("} message Refund { " + kind + " sum = 1;") }
 	deleteKeys := &Change{Action: DeleteSubject, Subject: "orders-key"}
 	deleteValues := &Change{Action: DeleteSubject, Subject: "orders-value"}
-	deleteVersion := func(n int32) *Change { return &Change{Action: DeleteVersion, Subject: "orders-value", Version: n} }
+	deleteVersion := func(n int32) *Change {
+		return &Change{Action: DeleteVersion, Subject: "orders-value", Version: n}
+	}
 	level := func(subject, name string) *Change { return setting(subject, "compatibility", `"`+name+`"`) }
 	for _, c := range []struct {
 		name, subject string

@@ -73,7 +73,8 @@ func (w *Worker) Info(name string) (Info, error) {
 
 func (w *Worker) info(name string, c state.Connector) Info {
 	catalog := w.env.Catalog
-	info := Info{Name: name, Type: typeOf(catalog, c), Settings: catalog.Hide(catalog.Rewrite(c.Settings)), Tasks: c.Tasks}
+	info := Info{Name: name, Type: typeOf(catalog, c), Settings: catalog.Hide(catalog.Rewrite(c.Settings)),
+		Tasks: c.Tasks}
 	if c.Target == Stopped {
 		info.Tasks = 0
 	}

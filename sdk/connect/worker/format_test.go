@@ -64,14 +64,17 @@ func TestAnOlderNameKeepsItsFormsThroughAPurge(t *testing.T) {
 		records        map[string]string
 		settings, want string
 	}{
-		"of3":    {nil, "", "value long physical"},
-		"of4":    {map[string]string{"edition": "2"}, mark + `,"snapshot.altered.scope":"values"`, "bytes long physical"},
-		"of6":    {map[string]string{"edition": `"0.6"`}, mark, "bytes long logical"},
-		"of7":    {map[string]string{"edition": `"0.6"`, "defaults": safe}, mark, "bytes precise logical"},
-		"chosen": {map[string]string{"edition": `"0.6"`, "defaults": safe}, mark + `,"troupe.edition":"0.5"`, "bytes long physical"},
+		"of3": {nil, "", "value long physical"},
+		"of4": {map[string]string{"edition": "2"}, mark + `,"snapshot.altered.scope":"values"`,
+			"bytes long physical"},
+		"of6": {map[string]string{"edition": `"0.6"`}, mark, "bytes long logical"},
+		"of7": {map[string]string{"edition": `"0.6"`, "defaults": safe}, mark, "bytes precise logical"},
+		"chosen": {map[string]string{"edition": `"0.6"`, "defaults": safe}, mark + `,"troupe.edition":"0.5"`,
+			"bytes long physical"},
 	} {
 		writeOffsets(c, name, old.records)
-		c.Broker.Write("troupe-connect-configs", kgo.KeyStringRecord(name, fmt.Sprintf(row, name, mysqlClass, old.settings)))
+		c.Broker.Write("troupe-connect-configs", kgo.KeyStringRecord(name,
+			fmt.Sprintf(row, name, mysqlClass, old.settings)))
 		must(t, c.Worker.SetState(t.Context(), name, worker.Running))
 		awaitForms(c, name, old.want)
 		info, err := c.Worker.Patch(t.Context(), name, map[string]*string{"count": new("1")})
@@ -102,7 +105,9 @@ func TestTheEditionOfAFileIsObeyedBeforeItIsRefused(t *testing.T) {
 	running, err := worker.Run(t.Context(), options, settings)
 	must(t, err)
 	defer running.Close()
-	c.Await("the older form", func() bool { return running.Statuses()[0].Tasks[0].Details["forms"] == "value long logical" })
+	c.Await("the older form", func() bool {
+		return running.Statuses()[0].Tasks[0].Details["forms"] == "value long logical"
+	})
 }
 
 func TestAWorkerWaitsForThoseOfAnOlderRelease(t *testing.T) {
@@ -114,14 +119,16 @@ func TestAWorkerWaitsForThoseOfAnOlderRelease(t *testing.T) {
 
 	older := c.Broker.NewClient()
 	timeout := int32(2 * time.Minute.Milliseconds())
-	join := kmsg.JoinGroupRequest{Group: "troupe-connect", SessionTimeoutMillis: timeout, RebalanceTimeoutMillis: timeout,
-		ProtocolType: "connect", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "troupe", Metadata: []byte("{}")}}}
+	join := kmsg.JoinGroupRequest{Group: "troupe-connect", SessionTimeoutMillis: timeout,
+		RebalanceTimeoutMillis: timeout, ProtocolType: "connect",
+		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "troupe", Metadata: []byte("{}")}}}
 	c.Await("the older worker", func() bool {
 		joined, err := join.RequestWith(t.Context(), older)
 		must(t, err)
 		join.MemberID = joined.MemberID
 		synced, err := (&kmsg.SyncGroupRequest{Group: join.Group, Generation: joined.Generation,
-			MemberID: joined.MemberID, ProtocolType: joined.ProtocolType, Protocol: joined.Protocol}).RequestWith(t.Context(), older)
+			MemberID: joined.MemberID, ProtocolType: joined.ProtocolType,
+			Protocol: joined.Protocol}).RequestWith(t.Context(), older)
 		return err == nil && joined.ErrorCode == 0 && synced.ErrorCode == 0
 	})
 	c.Worker = c.AddWorker("newer")

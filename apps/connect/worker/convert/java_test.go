@@ -26,7 +26,8 @@ func TestJSONHasJavasBytesOnlyUnderJavasName(t *testing.T) {
 	}{
 		{[]string{plain}, connect.String("é😀"), `"é\uD83D\uDE00"`, `"é😀"`},
 		{[]string{plain}, fromEnvelope(t, nulls), `{"a":null,"b":null}`, `{"a":null,"b":null}`},
-		{[]string{plain, "replace.null.with.default=true"}, fromEnvelope(t, nulls), `{"a":"d","b":null}`, `{"a":"d","b":null}`},
+		{[]string{plain, "replace.null.with.default=true"}, fromEnvelope(t, nulls), `{"a":"d","b":null}`,
+			`{"a":"d","b":null}`},
 		{[]string{plain}, connect.Data{Schema: text}, "null", ""},
 		{nil, connect.Data{}, "", ""},
 		{nil, connect.Data{Value: true}, `{"schema":null,"payload":true}`, "true"},

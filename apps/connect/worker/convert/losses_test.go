@@ -25,7 +25,8 @@ func stopsAt(t *testing.T, err error, name string) {
 func TestANullInAJavaKeyNeedsADecision(t *testing.T) {
 	use, key := connect.Use{IsJava: true, IsKey: true}, fromEnvelope(t, nulls)
 	encode := func(settings ...string) (string, error) {
-		data, err := must(tryOpen("Json", use, append(settings, "schemas.enable=false")...)).Encode(t.Context(), "t", key)
+		data, err := must(tryOpen("Json", use, append(settings, "schemas.enable=false")...)).Encode(t.Context(), "t",
+			key)
 		return string(data), err
 	}
 	_, err := encode()
@@ -87,8 +88,9 @@ func (r registry) testLosses(t *testing.T) {
 		converter, want string
 		data            []byte
 	}{
-		"t.at": {"Protobuf", `{"at":1}`, r.written(t, "times", sr.TypeProtobuf, timed, `{"at":"1970-01-01T00:00:00.0015Z"}`)},
-		"t.2":  {"Protobuf", `{"at":1}`, append(exact, 0x10, 1)},
+		"t.at": {"Protobuf", `{"at":1}`, r.written(t, "times", sr.TypeProtobuf, timed,
+			`{"at":"1970-01-01T00:00:00.0015Z"}`)},
+		"t.2": {"Protobuf", `{"at":1}`, append(exact, 0x10, 1)},
 		"t.b": {"JsonSchema", `{"a":1}`,
 			r.written(t, "open", sr.TypeJSON, `{"type":"object","properties":{"a":{"type":"integer"}}}`, `{"a":1,"b":2}`)},
 	} {

@@ -70,7 +70,8 @@ func (c *Catalog) Rewrite(stored map[string]string) map[string]string {
 	delete(all, "interval.seconds")
 	delete(all, "snapshot.altered.scope")
 	// The user has written warn in order to go on. Two tables can no longer share a topic that way.
-	for name, value := range map[string]string{"tables.merge": "true", "rename.check": "false", "topic.collisions": "fail"} {
+	for name, value := range map[string]string{"tables.merge": "true", "rename.check": "false",
+		"topic.collisions": "fail"} {
 		if strings.EqualFold(strings.TrimSpace(all[name]), "warn") {
 			all[name] = value
 		}

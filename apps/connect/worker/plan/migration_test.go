@@ -33,7 +33,8 @@ func TestEachEditionBecomesAFormat(t *testing.T) {
 	const of05 = "bigint.unsigned.handling.mode string.format " + of07
 	const of03 = "behavior " + of05
 	bare, marked, own := settingsOf(""), settingsOf(javaMark+"=true"), settingsOf("connector.class=OwnSource")
-	in06, in07 := state.Origin{Edition: "0.6", IsAfter03: true}, state.Origin{Edition: "0.6", IsAfter03: true, HasDefaults: true}
+	in06, in07 := state.Origin{Edition: "0.6", IsAfter03: true},
+		state.Origin{Edition: "0.6", IsAfter03: true, HasDefaults: true}
 	for name, c := range map[string]struct {
 		stored       map[string]string
 		chosen, want string
@@ -68,7 +69,8 @@ func TestEachEditionBecomesAFormat(t *testing.T) {
 func TestAFormatGivesDefaultsAndNoConsent(t *testing.T) {
 	const mode = "bigint.unsigned.handling.mode"
 	c, format := migratedCatalog(connect.Setting{Name: mode, Default: "precise"}), state.Format{mode: "long"}
-	for class, want := range map[string]string{"Builtin": "long", "Builtin " + mode + "=precise": "precise", "OwnSource": "precise"} {
+	for class, want := range map[string]string{"Builtin": "long", "Builtin " + mode + "=precise": "precise",
+		"OwnSource": "precise"} {
 		settings := settingsOf("connector.class=" + class)
 		p, err := c.PlanWith(settings, format)
 		if err != nil {

@@ -90,7 +90,8 @@ func TestSettingIsHarmlessOrRefused(t *testing.T) {
 
 func TestIgnoredSecretsAreHidden(t *testing.T) {
 	c := testCatalog()
-	if got, want := fmt.Sprint(c.Hide(settingsOf("pool.password=hush"))), fmt.Sprint(settingsOf("pool.password="+Hidden)); got != want {
+	if got, want := fmt.Sprint(c.Hide(settingsOf("pool.password=hush"))),
+		fmt.Sprint(settingsOf("pool.password="+Hidden)); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

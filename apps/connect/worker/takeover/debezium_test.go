@@ -9,15 +9,18 @@ import (
 
 func TestDeletesAreUnwrappedAsByTheInstalledDebezium(t *testing.T) {
 	for _, c := range []struct{ version, given, want string }{
-		{"2.7.3.Final", "", "/"}, {"3.1.0.Final", "rewrite", "rewrite/"}, {"3.2.0.Final", "rewrite", "rewrite/tombstone"}, {"", "", "/"},
+		{"2.7.3.Final", "", "/"}, {"3.1.0.Final", "rewrite", "rewrite/"},
+		{"3.2.0.Final", "rewrite", "rewrite/tombstone"}, {"", "", "/"},
 	} {
 		settings := map[string]string{"transforms.row.type": unwrapClass, "transforms.row.delete.handling.mode": c.given}
-		notes := pinDefaults(settings, debeziumVersion([]client.Plugin{{Class: unwrapClass}, {Class: "org.example.Other", Version: "9.0"},
+		notes := pinDefaults(settings, debeziumVersion([]client.Plugin{{Class: unwrapClass},
+			{Class: "org.example.Other", Version: "9.0"},
 			{Class: "io.debezium.connector.postgresql.PostgresConnector", Version: c.version}}))
 		if got := settings["transforms.row.delete.handling.mode"] + "/" + settings["transforms.row.delete.tombstone.handling.mode"]; got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
-		if c.version == "2.7.3.Final" && (len(notes) != 1 || !strings.Contains(notes[0], "row.delete.handling.mode=drop")) {
+		if c.version == "2.7.3.Final" && (len(notes) != 1 || !strings.Contains(notes[0],
+			"row.delete.handling.mode=drop")) {
 			t.Errorf("the dry run shows %q", notes)
 		}
 	}

@@ -36,7 +36,8 @@ func TestJavasNamesHaveJavasBehavior(t *testing.T) {
 }
 
 func TestJavasTransformsStopAtANullInAKey(t *testing.T) {
-	key := structOf("", "a", connect.Data{Schema: &connect.Schema{Type: connect.TypeString, Optional: true, Default: "d"}})
+	key := structOf("", "a", connect.Data{Schema: &connect.Schema{Type: connect.TypeString, Optional: true,
+		Default: "d"}})
 	for prefix, stops := range map[string]bool{javaPackage: true, "": false} {
 		apply, _ := build(Classes(), prefix+"ExtractField$Key field=a", false)
 		r := connect.Record{Key: key}

@@ -18,7 +18,8 @@ func TestAFieldThatATransformWouldMissStopsIt(t *testing.T) {
 		{mask + "ssn", plain(`{"after_ssn":"x"}`), `error: "after_ssn" would pass`},
 		{mask + "ssn", plain(`{"owner.ssn":"x"}`), `error: "owner.ssn" would pass`},
 		{mask + "ssn", structOf("", "tags", connect.Data{Value: connect.Map{{Key: "ssn", Value: "x"}},
-			Schema: &connect.Schema{Type: connect.TypeMap, Keys: text.Schema, Items: text.Schema}}), `error: "tags.ssn"`},
+			Schema: &connect.Schema{Type: connect.TypeMap, Keys: text.Schema, Items: text.Schema}}),
+			`error: "tags.ssn"`},
 		{replace + "exclude=id", event("d"), `error: "before.id" would pass`},
 		{replace + "include=ID,name", order(), "error: accept.loss=shop.orders.ID"},
 

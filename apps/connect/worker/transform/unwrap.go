@@ -60,7 +60,8 @@ func deleteHandlingOf(u connect.Use) deleteHandling {
 	case mode == "rewrite-with-tombstone":
 		return deleteHandling{deletes: "rewrite", keepsTombstones: true}
 	}
-	return deleteHandling{deletes: "none", keepsSchema: b.typesDeletes && mode == "tombstone", keepsTombstones: u.IsSink}
+	return deleteHandling{deletes: "none", keepsSchema: b.typesDeletes && mode == "tombstone",
+		keepsTombstones: u.IsSink}
 }
 
 // checkTruncate decides whether a transform that makes rows of events may drop a truncate.

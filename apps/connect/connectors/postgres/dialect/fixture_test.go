@@ -25,7 +25,8 @@ func TestPolling(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := &fixture{conn: server.CreateDatabase(t, name), Fixture: pollingtest.New(t, polling.Connector(Dialect()),
+			f := &fixture{conn: server.CreateDatabase(t, name), Fixture: pollingtest.New(t,
+				polling.Connector(Dialect()),
 				"connection.url="+server.URL(name)+"&currentSchema="+name, "schema.pattern="+name,
 				"topic.prefix=db.", "poll.interval.ms=50")}
 			f.connect = func() *pgx.Conn { return server.Connect(t, name) }

@@ -54,7 +54,8 @@ func TestPostgres(t *testing.T) {
 		"changed_keys": testChangedKeys, "retyped": testRetyped, "migration": testMigration,
 		"restored": testRestoredBroker, "dropped": testDroppedTable, "rounded": testRoundedKeys, "older": testOlderOffsets,
 		"java_defaults": testJavaDefaults, "java_types": testJavaTypes, "java_values": testJavaValues, "java_names": testJavaNames,
-		"stringtype": testStringType, "java_fit": testJavaFit, "java_effects": testJavaEffects, "writer": testWriterOfRows,
+		"stringtype": testStringType, "java_fit": testJavaFit,
+		"java_effects": testJavaEffects, "writer": testWriterOfRows,
 		"checked_tables": testCheckOfTables, "mysql": testEventsOfMySQL,
 	} {
 		t.Run(name, func(t *testing.T) {

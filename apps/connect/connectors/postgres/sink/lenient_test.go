@@ -42,7 +42,8 @@ func testJavaFit(f *fixture) {
 		f.want("TABLE "+name, c[2])
 	}
 	f.exec("CREATE TABLE t (id int UNIQUE, v varchar(2), day date)")
-	d := f.openAs(confluentClass, "t", append(trusting, "insert.mode=upsert", "pk.mode=record_value", "pk.fields=id")...)
+	d := f.openAs(confluentClass, "t", append(trusting, "insert.mode=upsert", "pk.mode=record_value",
+		"pk.fields=id")...)
 	d.wantRejected(flattened(`id|string|||"2.5"`), "rounded")
 	d.wantRejected(flattened(`id|int32|||1`, `v|string|||"abc"`), "ALTER TABLE")
 	keyless := flattened(`id|int32||"optional":true,|null`, `day|string|||"today"`)
