@@ -27,10 +27,16 @@ func TestTable(t *testing.T) {
 	client := connect(t)
 	topic := newTable(t, client, sdk.JSON[int](), nil)
 	want := map[string]int{}
+	var sent []*sdk.Future
 	for i := range 500 {
 		key := strconv.Itoa(i % 50)
 		want[key] = i
-		topic.ProduceAsync(t.Context(), key, i)
+		sent = append(sent, topic.ProduceAsync(t.Context(), key, i))
+	}
+	for _, f := range sent { // a transaction has a producer of its own, which could overtake these
+		if err := f.Wait(); err != nil {
+			t.Fatal(err)
+		}
 	}
 	err := client.Transact(t.Context(), func(tx context.Context) error { return topic.Produce(tx, "7", -7) })
 	if err != nil {
