@@ -38,8 +38,6 @@ const (
 	RowsAdded
 	// TableRenamed has moved captured rows to a name that had no table.
 	TableRenamed
-	// PartitionAttached may have added rows. Usually it has not, so it causes no snapshot.
-	PartitionAttached
 )
 
 // Change is one effect of a migration. A dropped column or another index needs no Change.

@@ -67,7 +67,6 @@ func TestMigrationsAreRepairedOrStop(t *testing.T) {
 		{RowsAdded, "", "", "read"},
 		{RowsAdded, "keyless", "", "stop"},
 		{RowsAdded, "keyless", "accept.loss=shop.a", rows},
-		{PartitionAttached, "", "", rows},
 		{TableGone, "keyless", "", deletes},
 		{TableEmptied, "keyless", "snapshot.mode=no_data", "truncate"},
 		{TableEmptied, "compacted", "", "stop"},

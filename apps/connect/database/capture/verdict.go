@@ -37,11 +37,8 @@ func (o *Options) Judge(m Migration) (v Verdict) {
 		return v // its rows are events, which a migration does not change and a reading would repeat
 	}
 	for _, c := range m.Changes {
-		switch c.Kind {
-		case TableGone:
+		if c.Kind == TableGone {
 			v.Notes = append(v.Notes, Note{Detail: tablestatus.MissingDeletes, Table: m.Table, Cause: c.Cause})
-		case PartitionAttached:
-			v.Notes = append(v.Notes, Note{Detail: tablestatus.MissingRows, Table: m.Table, Cause: c.Cause})
 		}
 	}
 	if err := cmp.Or(o.judgeOldRows(m, &v), o.judgeNewValues(m, &v)); err != nil {
@@ -109,7 +106,7 @@ func (o *Options) judgeNewValues(m Migration, v *Verdict) error {
 // altersValues reports whether rows that stay have other values. An unknown kind counts as such.
 func (c Change) altersValues() bool {
 	switch c.Kind {
-	case KeyChanged, KeyRedeclared, RowsRemoved, TableGone, TableEmptied, RowsAdded, TableRenamed, PartitionAttached:
+	case KeyChanged, KeyRedeclared, RowsRemoved, TableGone, TableEmptied, RowsAdded, TableRenamed:
 		return false
 	}
 	return !c.isHarmless()

@@ -43,6 +43,7 @@ func TestCapture(t *testing.T) {
 		"placeholders": testPlaceholders, "crossing": testCrossing, "takeover": testDebeziumOffset, "renames": testRenames,
 		"altered": testAlteredColumns, "reread": testInterruptedReread, "partial": testAlteredFirstSnapshot,
 		"republished": testAlteredPublication, "routes": testRoutes, "rekeyed": testReplacedKey, "excluded": testExcludedColumn,
+		"null_key": testNullInAKey, "compacted_gap": testGapInACompactedTopic,
 		"partition_defaults": testDefaultInPartitions,
 		"unlogged":           testUnloggedPartition, "attached": testAttachedPartition,
 		"labels": testRenamedLabel, "spellings": testKeySpellings,

@@ -150,7 +150,20 @@ func (s *tableState) refill(t *listed) bool {
 			Cause: "it must be read again, and without a key its copies would get their rows twice"}))
 		return false
 	}
-	return !s.options.Skips("t") && !s.options.Skips("d") && !s.hasCompactedTopic(t)
+	var obstacle string
+	switch {
+	case s.options.Skips("t") || s.options.Skips("d"):
+		return false
+	case s.options.Overrides[name] != "":
+		obstacle = "its own query may not read all rows again"
+	case s.hasCompactedTopic(t):
+		obstacle = "its topic is compacted"
+	default:
+		return true
+	}
+	s.stop(s.options.Losses.Check(connect.Loss{Table: name,
+		Cause: "copies would keep the rows that were deleted in a gap, and cannot be truncated since " + obstacle}))
+	return false
 }
 
 func (s *tableState) hasCompactedTopic(t *listed) bool {

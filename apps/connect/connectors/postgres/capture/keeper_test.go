@@ -169,6 +169,23 @@ func testTruncates(r *rig) {
 	r.expectOnly()
 }
 
+func testNullInAKey(r *rig) {
+	r.exec("CREATE TABLE a (n int UNIQUE); ALTER TABLE a REPLICA IDENTITY FULL")
+	r.startDebezium()
+	r.drain()
+	r.exec("INSERT INTO a VALUES (NULL), (NULL)")
+	r.contains(r.failure(), "public.a.n: it is NULL in a record's key")
+}
+
+func testGapInACompactedTopic(r *rig) {
+	r.exec("CREATE TABLE compacted"+keyed+"; INSERT INTO compacted VALUES (1)",
+		"CREATE PUBLICATION p FOR TABLE compacted")
+	r.startDebezium("publication.name=p")
+	r.drain()
+	r.exec("ALTER PUBLICATION p DROP TABLE compacted; DELETE FROM compacted; ALTER PUBLICATION p ADD TABLE compacted")
+	r.contains(r.failure(), "cannot be truncated since its topic is compacted")
+}
+
 func testIntervalWithMonths(r *rig) {
 	r.exec(`CREATE TABLE a (id interval PRIMARY KEY, i interval DEFAULT '1 mon', l interval[]);
 		INSERT INTO a VALUES ('1 mon', '1 day', '{1 s}')`)

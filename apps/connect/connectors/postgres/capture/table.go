@@ -80,6 +80,12 @@ func (d *database) describe(ctx context.Context, r *pglogrepl.RelationMessage, l
 		return nil, err
 	}
 	t.unsent = unsent
+	for _, i := range t.Key {
+		if slices.Contains(unsent, i) { // every row would have the same key
+			return nil, connect.Invalid("message.key.columns", "the key of %s has the generated column %s, which "+
+				"changes lack: choose other columns", t, columns[i].Name)
+		}
+	}
 	if current == nil && k.IsDeferred && slices.Equal(t.Key, t.ownKey()) && t.Key != nil {
 		t.uniqueness = uniqueAtCommit
 	}
@@ -95,6 +101,8 @@ func (d *database) newTable(ctx context.Context, oid uint32, schema, name string
 	t.oid = oid
 	t.Source = sourceSchema()
 	t.Key = d.keyOf(t)
+	isNullable := func(i int) bool { return !columns[i].isRequired }
+	t.HasNullableKey = d.CustomKey(&t.Table) == nil && slices.ContainsFunc(t.Key, isNullable)
 	for i := range columns {
 		c := &columns[i]
 		if err := d.resolve(ctx, t.String(), c, slices.Contains(t.Key, i)); err != nil {
