@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/database/capture"
 	"github.com/troupe-broker/troupe/apps/connect/tables/tablesync"
-	"github.com/troupe-broker/troupe/internal/format/pattern"
+	lists "github.com/troupe-broker/troupe/internal/format/pattern"
 )
 
 func mustParse(t *testing.T, f Flags, source, target string) (*Pair, Settings) {
@@ -124,8 +124,8 @@ func TestCapturesChooseTheSameTables(t *testing.T) {
 	f := Flags{Tables: []string{`order*, a{b,c\`, "crm.*"}, Exclude: []string{"*_log"}}
 	p, s := mustParse(t, f, "postgres://u@h/d", "lake")
 	var filter capture.Filter
-	filter.Include, _ = pattern.Compile(s.Values["table.include.list"])
-	filter.Exclude, _ = pattern.Compile(s.Values["table.exclude.list"])
+	filter.Include, _ = lists.Compile(s.Values["table.include.list"])
+	filter.Exclude, _ = lists.Compile(s.Values["table.exclude.list"])
 	for name, want := range map[string]bool{"public.Orders": true, "x.a{b": true, `x.c\`: true, "crm.x": true,
 		"crm.x_log": false, "public.reorder": false, "crmx.y": false, "orders.x": false} {
 		schema, table, _ := strings.Cut(name, ".")
@@ -138,7 +138,7 @@ func TestCapturesChooseTheSameTables(t *testing.T) {
 func TestCapturesExcludeTheSameColumns(t *testing.T) {
 	f := Flags{ExcludeColumns: []string{"secret*, users.pin", "crm.*.note"}}
 	p, s := mustParse(t, f, "postgres://u@h/d", "lake")
-	list, err := pattern.Compile(s.Values["column.exclude.list"])
+	list, err := lists.Compile(s.Values["column.exclude.list"])
 	if err != nil {
 		t.Fatal(err)
 	}

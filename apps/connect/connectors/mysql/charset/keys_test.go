@@ -41,7 +41,7 @@ func TestKeysThatTheServerEncodesPass(t *testing.T) {
 		for _, code := range db.Rows(fmt.Sprintf("SELECT DISTINCT HEX(CONVERT(letter USING %s)) FROM letters", name)) {
 			raw, _ := hex.DecodeString(code)
 			text, err := decode(string(raw))
-			// The server tells these from other codes, and the decoder does not.
+			// The decoder maps these two codes to the same character as another code.
 			isTwin := (name == "gb18030" && code == "A3A0") || (name == "big5" && code == "A2CE")
 			if err == nil && text != replacement && !isTwin && !passes(string(raw), text) {
 				refused = append(refused, fmt.Sprintf("%s instead of %X", code, codesOf(name)[[]rune(text)[0]]))
