@@ -219,7 +219,8 @@ func (c *jsonConverter) payload(data []byte, start int, s *connect.Schema) (conn
 	r := jsonReader{prefersDefault: c.writer.prefersDefault, fillsAbsent: c.fillsAbsent}
 	value, err := r.read(data, start, s)
 	if err != nil && c.keepsHalfPairs {
-		r = jsonReader{scanner: scanner{keepsHalfPairs: true}, prefersDefault: c.writer.prefersDefault}
+		r = jsonReader{scanner: scanner{keepsHalfPairs: true}, prefersDefault: c.writer.prefersDefault,
+			fillsAbsent: c.fillsAbsent}
 		value, err = r.read(data, start, s)
 	}
 	c.found = r.found
