@@ -105,7 +105,9 @@ func (s *sink) put(ctx context.Context, records []connect.Record) error {
 		next, fault := s.newItem(&records[i])
 		if fault == nil && next.record == nil {
 			if !s.Config.Has("behavior.on.null.values") { // a default is no consent to a lost delete
-				s.Ignore(&records[i])
+				if loss := s.Losses.CheckIgnored(&records[i]); loss != nil {
+					return cmp.Or(s.deliver(ctx, batch), loss)
+				}
 			}
 			continue
 		}

@@ -44,7 +44,7 @@ func (s *Sink) skip(record *connect.Record) (err error) {
 	case r.Change.Op == cdc.Truncate && !o.hasChosenTruncates:
 		err = s.checkLoss(record, "", lossTruncate)
 	case o.deletes != "false":
-		s.task.Ignore(record)
+		err = s.task.Losses.CheckIgnored(record)
 	case !o.hasChosenDeletes && (r.Change.Op == cdc.Delete || (r.isTombstone && record.Key.Value != nil)):
 		err = s.checkLoss(record, "", lossDelete)
 	}

@@ -1,7 +1,6 @@
 package task
 
 import (
-	"fmt"
 
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/worker/state"
@@ -41,20 +40,10 @@ func (s *sinkRun) checkValues(r *connect.Record, at *place) error {
 	return err
 }
 
-// checkLoneTombstone decides whether a tombstone may be left out whose delete event is gone.
-func (s *sinkRun) checkLoneTombstone(r *connect.Record) error {
-	err := s.plan.Losses.Check(connect.Loss{Table: r.From.Topic,
-		Cause: "compaction has removed a delete event, and the sink leaves out its tombstone", Remedy: "let the sink apply tombstones"})
-	if err != nil {
-		return fmt.Errorf("offset %d of %s: %w", r.Offset, r.From, err)
-	}
-	return nil
-}
-
 // missDelete is the function MissDelete of the sink's task. The sink goes on with its batch, so the
 // run commits nothing more, and the next run ends before the tombstone.
 func (s *sinkRun) missDelete(r *connect.Record) {
-	if err := s.checkLoneTombstone(r); err != nil && s.missedDelete == nil {
+	if err := s.plan.Losses.CheckIgnored(r); err != nil && s.missedDelete == nil {
 		s.missedDelete = err
 		s.rejected = rejection{r.From, r.Offset, err}
 	}

@@ -341,10 +341,7 @@ func (s *sinkRun) decodeRecord(in *kgo.Record, checksum uint32, at *place) error
 	}
 	s.records = s.records[:len(s.records)-1]
 	if failure == nil {
-		if r.ReplacesDelete {
-			return s.checkLoneTombstone(r)
-		}
-		return nil
+		return s.plan.Losses.CheckIgnored(r)
 	}
 	hasLetter := in.Offset < at.progress.Read && s.plan.Config.Text("errors.tolerance") == "all"
 	if hasLetter && !failure.StopsTask() && s.work.Err() == nil {
