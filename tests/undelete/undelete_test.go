@@ -268,7 +268,8 @@ func TestASourceContinuesAfterAnUndelete(t *testing.T) {
 }
 
 func TestU8RetentionWaitsAndIsPreviewed(t *testing.T) {
-	c := start(t, 1, "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0")
+	// With the safeguards, backdated records would age from their arrival.
+	c := start(t, 1, "safeguards.enable=false", "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0")
 	c.run("topic create orders witness -p 1")
 	client := c.NewClient(t)
 	for _, topic := range []string{"orders", "witness"} {
