@@ -85,14 +85,14 @@ func TestSchemasFailOverAndBack(t *testing.T) {
 
 	a.expect("an id that the failover loses", a.register("lost"), "4")
 	b.troupe("mirror failover m --yes")
-	b.expect("the ids after the failover", b.register("stock")+b.register("bills"), "45")
+	b.expect("the ids after the failover", b.register("stock")+" "+b.register("bills"), "10004 10005")
 	b.produce("orders", order)
 
 	// The old source runs on, with its catalog.
 	a.expect("its schema 4", a.schema(4), "Recordlost")
 	a.troupe("mirror failback back --from %s --yes", b.node.Addr)
 	a.awaitCut(b)
-	a.eventually("the schema 4 after the failback", "Recordstock", func() string { return a.schema(4) })
+	a.eventually("the schema 10004 after the failback", "Recordstock", func() string { return a.schema(10004) })
 	a.troupe("mirror promote back --yes")
-	a.expect("the next id", a.register("lost"), "6")
+	a.expect("the next id", a.register("lost"), "10006")
 }
