@@ -1,7 +1,6 @@
 package task
 
 import (
-
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/worker/state"
 	"github.com/troupe-broker/troupe/sdk/connect"
