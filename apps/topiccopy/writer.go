@@ -110,6 +110,9 @@ func (w *writer) copyAll(ctx context.Context, p *plan, chunks <-chan chunk) (res
 		result = Result{state.Records - before, state.Records, state.Skipped, state.Routing.Partitioner}
 		w.options.Progress(p.progress())
 		if errors.Is(stop, errComplete) {
+			waiting, cancel := w.options.bound(ctx)
+			w.producer.AwaitMarkers(waiting) // the user's next command may read the target
+			cancel()
 			return result, nil
 		} else if errors.Is(stop, errLargeRecord) {
 			return result, stop

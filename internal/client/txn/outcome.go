@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/delay"
 	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
@@ -51,7 +52,7 @@ func OutcomeOf(err error) Outcome {
 
 // outcomeIn returns what the coordinator's state means for a commit that had no clear answer. The
 // records were acknowledged, so the state is not that of an earlier transaction.
-func (p *Producer) outcomeIn(state *kmsg.DescribeTransactionsResponseTransactionState) Outcome {
+func (p *Producer) outcomeIn(state *coordinatorState) Outcome {
 	// The end of a transaction can raise the epoch by one.
 	own := p.private || state.ProducerID == p.id && state.ProducerEpoch-p.epoch <= 1
 	switch {
@@ -69,7 +70,7 @@ func (p *Producer) outcomeIn(state *kmsg.DescribeTransactionsResponseTransaction
 // repeats the commit if the transaction is still open. The error is nil if the outcome is known.
 func (p *Producer) Resolve(ctx context.Context) (Outcome, error) {
 	p.Disconnect()
-	state, err := p.describe(ctx)
+	state, err := p.describe(ctx, p.config.Control)
 	if err != nil {
 		return Unknown, err
 	}
@@ -98,14 +99,29 @@ func (p *Producer) Resolve(ctx context.Context) (Outcome, error) {
 	return outcome, nil
 }
 
-func (p *Producer) describe(ctx context.Context) (*kmsg.DescribeTransactionsResponseTransactionState, error) {
+// AwaitMarkers returns when readers can see all of the transaction that was just committed. A
+// coordinator answers a commit first, and writes its markers afterwards. The commit stands either
+// way, so the wait also ends with ctx, or if the coordinator cannot be asked.
+func (p *Producer) AwaitMarkers(ctx context.Context) {
+	for pause := time.Millisecond; ; pause = min(2*pause, time.Second) {
+		state, err := p.describe(ctx, p.kafka)
+		isPending := kerr.IsRetriable(err) || (err == nil && state.State == "PrepareCommit")
+		if !isPending || !delay.For(ctx, pause) {
+			return
+		}
+	}
+}
+
+type coordinatorState = kmsg.DescribeTransactionsResponseTransactionState
+
+func (p *Producer) describe(ctx context.Context, kafka *kgo.Client) (*coordinatorState, error) {
 	// For DescribeTransactions, franz-go would keep a cached coordinator that it cannot dial.
-	coordinator := kadm.NewClient(p.config.Control).FindTxnCoordinators(ctx, p.config.ID)[p.config.ID]
+	coordinator := kadm.NewClient(kafka).FindTxnCoordinators(ctx, p.config.ID)[p.config.ID]
 	if coordinator.Err != nil {
 		return nil, coordinator.Err
 	}
 	request := &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{p.config.ID}}
-	response, err := request.RequestWith(ctx, p.config.Control.Broker(int(coordinator.NodeID)))
+	response, err := request.RequestWith(ctx, kafka.Broker(int(coordinator.NodeID)))
 	if err != nil || len(response.TransactionStates) != 1 {
 		return nil, cmp.Or(err, error(kerr.UnknownServerError))
 	}
