@@ -2,7 +2,12 @@
 
 package capture
 
-import "fmt"
+import (
+	"fmt"
+	"testing"
+
+	"github.com/troupe-broker/troupe/tests/servers"
+)
 
 const routesOutbox, outboxRouter = "transforms=o", "transforms.o.type=io.debezium.transforms.outbox.EventRouter"
 
@@ -199,4 +204,22 @@ func testIntervalWithMonths(r *rig) {
 	r.exec("UPDATE a SET l = NULL, i = '1 year'")
 	r.start("exact.value.headers=true")
 	r.contains(fmt.Sprintf("%s", r.drain()[0].Headers), "__troupe.value.i P1Y")
+}
+
+// TestGeneratedColumnKeepsWrites has a publication without generated columns, as release 0.7.0
+// makes it. The source is stopped, so only the trigger can react.
+func TestGeneratedColumnKeepsWrites(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, servers.StartPostgres18(t), "unpublished")
+	r.exec(`CREATE TABLE bare (id int); CREATE TABLE keyed (id int PRIMARY KEY);
+		CREATE TABLE p (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE p1 PARTITION OF p DEFAULT;
+		ALTER TABLE p1 REPLICA IDENTITY FULL`)
+	r.start(generatedSetting+"=false", "publish.via.partition.root=true")
+	r.drain()
+	r.stop()
+	for _, table := range []string{"bare", "keyed", "p"} {
+		r.exec(fmt.Sprintf(`INSERT INTO %s VALUES (1); ALTER TABLE %[1]s ADD g int GENERATED ALWAYS AS (id) STORED;
+			UPDATE %[1]s SET id = 2; DELETE FROM %[1]s`, table))
+	}
+	r.equal(r.publishedTables(), "dbz_publication keyed")
 }

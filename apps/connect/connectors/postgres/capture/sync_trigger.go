@@ -24,7 +24,8 @@ import (
 
 // triggerSQL is the body of the trigger's function, for a publication, a ledger and a further
 // step. After a statement it alters only tables that the migration has locked. Its errors become
-// warnings.
+// warnings. A sync whose user is no superuser any more cannot replace the function, so any change
+// of this text makes it report its tables as unprotected.
 //
 // A published table cannot be made unlogged, nor can its virtual column get another expression.
 // Before such a statement, only its text shows the table. A false match costs a reading.
@@ -77,17 +78,20 @@ EXCEPTION WHEN OTHERS THEN
 	RAISE WARNING 'the publication %[1]s cannot follow this migration: %%', SQLERRM;
 END`
 
+// refusesFullSQL is true if the table c has a generated column that the publication p lacks.
+const refusesFullSQL = `EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND NOT attisdropped
+	AND (attgenerated = 'v' OR attgenerated = 's' AND to_jsonb(p) ->> 'pubgencols' = 'n'))`
+
 // keepingSQL is the further step for ordinary capture. A table that has lost its key gets FULL and
-// stays published, since its topic would lack the changes of a gap.
+// stays published, since its topic would lack the changes of a gap. Unlike a sync's, its
+// publication can lack stored generated columns, and have a partition by its root.
 const keepingSQL = `
 	FOR altered IN SELECT c.oid FROM pg_class c, pg_publication p
 		WHERE c.oid = ANY (locked) AND relkind IN ('r', 'p') AND relreplident <> 'f' AND pubname = '%[1]s'
 			AND current_setting('` + askedIdentitySetting + `', true) IS DISTINCT FROM 'on'
 			AND EXISTS (SELECT FROM pg_publication_rel
 				WHERE prpubid = p.oid AND prrelid IN (c.oid, pg_partition_root(c.oid)))
-			AND NOT EXISTS (SELECT ` + identityIndexSQL + `)
-			AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND NOT attisdropped
-				AND (attgenerated = 'v' OR attgenerated = 's' AND to_jsonb(p) ->> 'pubgencols' = 'n'))
+			AND NOT EXISTS (SELECT ` + identityIndexSQL + `) AND NOT ` + refusesFullSQL + `
 	LOOP
 		BEGIN
 			IF NOT EXISTS (SELECT FROM pg_publication WHERE pubname = '%[2]s') THEN
@@ -101,6 +105,12 @@ const keepingSQL = `
 			RAISE WARNING '%% will keep REPLICA IDENTITY FULL: %%', altered, SQLERRM;
 		END;
 		EXECUTE 'ALTER TABLE ONLY ' || altered || ' REPLICA IDENTITY FULL';
+	END LOOP;
+	FOR altered IN SELECT DISTINCT prrelid FROM pg_class c, pg_publication p JOIN pg_publication_rel ON prpubid = p.oid
+		WHERE c.oid = ANY (locked) AND relreplident = 'f' AND pubname = '%[1]s'
+			AND prrelid IN (c.oid, pg_partition_root(c.oid)) AND ` + refusesFullSQL + `
+	LOOP
+		EXECUTE 'ALTER PUBLICATION "%[1]s" DROP TABLE ONLY ' || altered;
 	END LOOP;`
 
 // askedIdentitySetting is on while the connector sets an identity that the user has asked for.
