@@ -34,6 +34,10 @@ func TestMigrationsAreRepairedOrStop(t *testing.T) {
 	const (
 		outbox  = "transforms=o transforms.o.type=io.debezium.transforms.outbox.EventRouter "
 		byTopic = outbox + "transforms.o.predicate=p predicates.p.type=TopicNameMatches predicates.p.pattern="
+		// after puts another transform before the router, and forOthers negates the predicate for it.
+		after     = "transforms=t,o transforms.t.type="
+		forOthers = "transforms.t.predicate=p transforms.t.negate=true"
+
 		values  = tablestatus.MissingValues
 		rows    = tablestatus.MissingRows
 		deletes = tablestatus.MissingDeletes
@@ -64,6 +68,15 @@ func TestMigrationsAreRepairedOrStop(t *testing.T) {
 		{ValuesChanged, "", byTopic + "live.shop.a", ""},
 		{ValuesChanged, "", byTopic + "live.shop.outbox", "read"},
 		{ValuesChanged, "", byTopic + "live.shop.outbox transforms.o.negate=true", ""},
+		{ValuesChanged, "", byTopic + "x predicates.p.type=HasHeaderKey", "read"},
+		{ValuesChanged, "", byTopic + "x predicates.p.type=RecordIsTombstone", "read"},
+		{ValuesChanged, "", byTopic + "x predicates.p.type=RecordIsTombstone transforms.o.negate=true", ""},
+		{ValuesChanged, "", byTopic + "( transforms.o.negate=true", "read"},
+		{ValuesChanged, "", byTopic + "live.shop.a " + after + "RegexRouter", "read"},
+		{ValuesChanged, "", byTopic + "live.shop.a " + after + "ExtractTopic$Value", "read"},
+		{ValuesChanged, "", byTopic + "live.shop.a " + after + "RegexRouter " + forOthers, ""},
+		{ValuesChanged, "", outbox + after + "RegexRouter", ""},
+		{ValuesChanged, "", outbox + after + "ExtractNewRecordState", "read"},
 		{RowsAdded, "", "", "read"},
 		{RowsAdded, "keyless", "", "stop"},
 		{RowsAdded, "keyless", "accept.loss=shop.a", rows},

@@ -47,6 +47,7 @@ type Options struct {
 
 	hasTombstones            bool
 	masks                    []mask
+	routes                   []route
 	typedColumns, typedTypes pattern.List
 }
 
@@ -73,6 +74,7 @@ func NewOptions(t *connect.Task, qualifier string) (*Options, error) {
 		IsAllOptional:   c.Bool("optional.columns"),
 		hasTombstones:   c.Bool("tombstones.on.delete"),
 		masks:           p.masks(),
+		routes:          parseRoutes(c),
 		typedColumns:    p.patterns("column.propagate.source.type"),
 		typedTypes:      p.patterns("datatype.propagate.source.type"),
 	}

@@ -2,8 +2,6 @@ package capture
 
 import (
 	"cmp"
-	"regexp"
-	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/tables/tablestatus"
@@ -163,28 +161,4 @@ func (o *Options) isGiven(setting, value string) bool {
 // becauseOf returns the obstacle that a setting's present value is.
 func (o *Options) becauseOf(setting string) obstacle {
 	return obstacle{setting + " is " + o.Text(setting), setting + "=" + o.Text(setting)}
-}
-
-// IsOutbox reports whether an EventRouter gets a table's events. Only a predicate on the table's
-// own topic can show that it does not.
-func (o *Options) IsOutbox(table string) bool {
-	schema, name, _ := strings.Cut(table, ".")
-	isRerouted := false
-	for _, transform := range o.List("transforms") {
-		of := func(setting string) string {
-			return strings.TrimSpace(o.Text("transforms." + transform + "." + setting))
-		}
-		if class := of("type"); !strings.HasSuffix(class, "EventRouter") {
-			isRerouted = isRerouted || strings.Contains(class, "Router")
-			continue
-		}
-		predicate := "predicates." + of("predicate") + "."
-		topics, err := regexp.Compile("^(?:" + strings.TrimSpace(o.Text(predicate+"pattern")) + ")$")
-		isByTopic := strings.HasSuffix(strings.TrimSpace(o.Text(predicate+"type")), "TopicNameMatches")
-		if !isByTopic || isRerouted || err != nil ||
-			topics.MatchString(o.TopicName(o.Prefix, schema, name)) != strings.EqualFold(of("negate"), "true") {
-			return true
-		}
-	}
-	return false
 }

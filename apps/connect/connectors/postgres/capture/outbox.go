@@ -2,25 +2,13 @@ package capture
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// routers returns the settings of each EventRouter among the transforms, as their common prefix.
-func (o *options) routers() (prefixes []string) {
-	for _, name := range o.List("transforms") {
-		prefix := "transforms." + name + "."
-		if strings.HasSuffix(strings.TrimSpace(o.Text(prefix+"type")), "EventRouter") {
-			prefixes = append(prefixes, prefix)
-		}
-	}
-	return prefixes
-}
-
 // isOnForOutbox returns a toggle whose default is true if the connector routes an outbox.
 func (o *options) isOnForOutbox(setting string) bool {
-	return o.Bool(setting) || (!o.Has(setting) && o.routers() != nil)
+	return o.Bool(setting) || (!o.Has(setting) && o.RoutesOutbox())
 }
 
 func (o *options) wantsFirstChanges() bool { return o.isOnForOutbox("stream.new.tables") }
@@ -28,20 +16,7 @@ func (o *options) wantsFirstChanges() bool { return o.isOnForOutbox("stream.new.
 // wantsOnlyInserts reports whether all updates and deletes of a table would be thrown away. For the
 // empty name, it covers all tables.
 func (o *options) wantsOnlyInserts(table string) bool {
-	if o.Skips("u") && o.Skips("d") {
-		return true
-	}
-	routers, hasPredicate := o.routers(), false
-	for _, prefix := range routers {
-		for _, name := range []string{"table.op.invalid.behavior", "debezium.op.invalid.behavior"} {
-			if strings.EqualFold(strings.TrimSpace(o.Text(prefix+name)), "fatal") {
-				return false
-			}
-		}
-		hasPredicate = hasPredicate || strings.TrimSpace(o.Text(prefix+"predicate")) != ""
-	}
-	// Any table counts as an outbox under a predicate that does not single out topics.
-	return routers != nil && (!hasPredicate || (o.IsOutbox(table) && !o.IsOutbox("")))
+	return (o.Skips("u") && o.Skips("d")) || (o.IsOutbox(table) && !o.FailsAtOutboxUpdate())
 }
 
 // findLateOutboxes returns the outboxes whose first events would come before their publication.
@@ -50,7 +25,7 @@ func (o *options) findLateOutboxes(l *listing) (losses []connect.Loss) {
 	missing := slices.DeleteFunc(slices.Clone(l.absent), func(name string) bool {
 		return !o.IsOutbox(name) || slices.Contains(o.SignalTables, name)
 	})
-	if len(missing)+len(l.captured)+len(l.uncaptured) == 0 && o.routers() != nil {
+	if len(missing)+len(l.captured)+len(l.uncaptured) == 0 && o.RoutesOutbox() {
 		missing = []string{"outbox"}
 	}
 	for _, name := range missing {
