@@ -10,7 +10,12 @@ import (
 )
 
 // Details of the status that only a table's description shows.
-const KeyNotUnique, NotMasked, UnknownTypes = "key not unique", "not masked", "unknown types"
+const (
+	KeyNotUnique   = "key not unique"
+	NotMasked      = "not masked"
+	UnknownTypes   = "unknown types"
+	DerivedColumns = "generated columns"
+)
 
 // Finding names a table or column for one of those details.
 type Finding struct{ Detail, Subject string }
@@ -30,6 +35,8 @@ func (found Findings) Report(task *connect.SourceTask, t *Table) {
 			KeyNotUnique: ": without a unique index, a copy by key loses rows that share one",
 			NotMasked:    ": masks apply only to text columns, and not to keys or to columns that are computed from them",
 			UnknownTypes: ": these columns are left out without include.unknown.datatypes=true or other.types.mode=text",
+
+			DerivedColumns: ": these are left out, since they are computed from excluded or masked columns",
 		}[f.Detail]))
 	}
 }

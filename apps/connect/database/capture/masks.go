@@ -246,3 +246,8 @@ func serializeString(text string) []byte {
 
 // IsMasked reports whether a mask changes the column's values.
 func (c *Column) IsMasked() bool { return c.hide != nil }
+
+// HasMask reports whether a mask or hash matches a column's full name. Shortening is neither.
+func (o *Options) HasMask(column string) bool {
+	return slices.ContainsFunc(o.masks, func(m mask) bool { return m.kind != maskTruncate && m.columns.Match(column) })
+}

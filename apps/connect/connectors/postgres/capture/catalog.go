@@ -37,6 +37,8 @@ type catalogTable struct {
 	Defaulted []int
 	// Filled numbers the columns for which ADD COLUMN has given the rows a value without a rewrite.
 	Filled []int
+	// Inputs numbers the inputs of each generated column, by its number. A sync does not read it.
+	Inputs map[int][]int
 	// Key is read only for a sync.
 	Key syncKey
 
@@ -187,6 +189,8 @@ const catalogSQL = `SELECT json_strip_nulls(json_build_object('oid', c.oid::int8
 		'identityIndex', (` + tableIndexSQL + identityIndexSQL + `),
 		'defaulted', ARRAY(SELECT attnum FROM pg_attribute WHERE attrelid = c.oid AND atthasdef ORDER BY 1),
 		'filled', ARRAY(SELECT attnum FROM pg_attribute WHERE attrelid = c.oid AND atthasmissing ORDER BY 1),
+		'inputs', CASE WHEN NOT $2 THEN (SELECT json_object_agg(attnum, ` + inputNumbersSQL + ` ORDER BY attnum)
+			` + expressionsSQL + ` AND attrelid = c.oid) END,
 		'isPartlyReadable', has_any_column_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'),
 		'isLogged', relpersistence = 'p', 'isOwned', pg_has_role(relowner, 'USAGE'),
 		'isReadable', has_table_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'),

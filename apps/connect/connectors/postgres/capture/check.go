@@ -104,7 +104,7 @@ func (o *options) checkTables(l *listing, losses []connect.Loss) (errs []error) 
 // checkMasks refuses masks and exclusions that would let a value through.
 func (d *database) checkMasks(ctx context.Context, l *listing) (errs []error) {
 	for _, t := range sorted(l.captured) {
-		if len(d.nextExclusions(nil, t.names, t.Columns)) == 0 {
+		if len(d.nextExclusions(nil, t.names, t.catalogTable)) == 0 {
 			continue
 		}
 		columns, err := d.readColumns(ctx, t.OID, t.hasGenerated)

@@ -20,6 +20,8 @@ type exclusion struct {
 	Table  string `json:"table"`
 	Column string `json:"column"`
 	Type   uint32 `json:"type"`
+	// Input is set for a generated column that is left out because it is computed from this one.
+	Input string `json:"input,omitempty"`
 }
 
 func (e exclusion) String() string { return e.Table + "." + e.Column }
@@ -33,11 +35,25 @@ const ancestorsSQL = `(WITH RECURSIVE up(above) AS (SELECT inhparent FROM pg_inh
 	SELECT array_agg((SELECT nspname || '.' || relname FROM pg_class a JOIN pg_namespace s ON s.oid = a.relnamespace WHERE a.oid = above))
 	FROM up)`
 
-// inForce returns the exclusions whose names the list still has.
+// leavesOut reports whether events lack the column of an exclusion. Otherwise it has a mask.
+func (o *options) leavesOut(e exclusion) bool {
+	return e.Input != "" || o.Columns.Exclude.Match(e.String())
+}
+
+// hidesDerived reports whether a generated column is left out to keep its input secret. If the user
+// has asked for the column, it must have a mask instead.
+func (o *options) hidesDerived(e exclusion) bool {
+	input := e.Table + "." + e.Input
+	isAsked := tablesync.IsOn(o.Config) || (o.Has(generatedSetting) && o.Bool(generatedSetting)) ||
+		o.Protected.Names(e.String()) || o.Columns.Include.Names(e.String())
+	return !isAsked && (o.Columns.Exclude.Match(input) || o.HasMask(input))
+}
+
+// inForce returns the exclusions that the settings still ask for.
 func (o *options) inForce(old exclusions) exclusions {
 	all := exclusions{}
 	for number, e := range old {
-		if o.Protected.Match(e.String()) {
+		if (e.Input == "" && o.Protected.Match(e.String())) || (e.Input != "" && o.hidesDerived(e)) {
 			all[number] = e
 		}
 	}
@@ -46,17 +62,26 @@ func (o *options) inForce(old exclusions) exclusions {
 
 // nextExclusions adds the columns that the list matches now to earlier ones, for a table with
 // several names.
-func (o *options) nextExclusions(old exclusions, names []string, columns []catalogColumn) exclusions {
+func (o *options) nextExclusions(old exclusions, names []string, t *catalogTable) exclusions {
 	if o.Protected == nil {
 		return nil
 	}
 	next := o.inForce(old)
-	for i, a := range columns {
+	for i, a := range t.Columns {
 		for _, table := range names {
-			e := exclusion{table, a.Name, a.Type}
+			e := exclusion{Table: table, Column: a.Name, Type: a.Type}
 			if _, isKnown := next[i+1]; a.Name != "" && (o.Columns.Exclude.Match(e.String()) ||
 				(!isKnown && o.Protected.Match(e.String()))) {
 				next[i+1] = e
+			}
+		}
+	}
+	for number, inputs := range t.Inputs {
+		for _, input := range inputs {
+			secret, isProtected := next[input]
+			e := exclusion{secret.Table, t.Columns[number-1].Name, t.Columns[number-1].Type, secret.Column}
+			if own, isKnown := next[number]; isProtected && o.hidesDerived(e) && !(isKnown && o.leavesOut(own)) {
+				next[number] = e
 			}
 		}
 	}
@@ -111,29 +136,37 @@ func (d *database) chooseFields(ctx context.Context, t *table, known exclusions)
 	known = d.inForce(known)
 	unmatched, fullNames := maps.Clone(known), make([][]string, len(t.columns))
 	for i, c := range t.columns {
-		isAllowed := d.AllowsColumn(names, c.Name)
+		isAllowed, isDerived := d.AllowsColumn(names, c.Name), false
 		for _, table := range names {
 			fullNames[i] = append(fullNames[i], table+"."+c.Name)
+			for _, input := range c.Inputs {
+				isDerived = isDerived || d.hidesDerived(exclusion{Table: table, Column: c.Name, Input: input})
+			}
 		}
 		for number, e := range known {
 			if number == c.number || e.Column == c.Name {
 				isAllowed = isAllowed && !d.Columns.Exclude.Match(e.String())
+				isDerived = isDerived || e.Input != ""
 				fullNames[i] = append(fullNames[i], e.String())
 			}
 			if number == c.number || (c.number == 0 && e.Column == c.Name) {
 				delete(unmatched, number)
 			}
 		}
-		if isAllowed && c.Codec.IsOmitted {
-			t.Findings = append(t.Findings, core.Finding{Detail: core.UnknownTypes, Subject: t.String() + "." + c.Name})
-		} else if isAllowed {
+		switch name := t.String() + "." + c.Name; {
+		case !isAllowed:
+		case isDerived:
+			t.Findings = append(t.Findings, core.Finding{Detail: core.DerivedColumns, Subject: name})
+		case c.Codec.IsOmitted:
+			t.Findings = append(t.Findings, core.Finding{Detail: core.UnknownTypes, Subject: name})
+		default:
 			t.allowed = append(t.allowed, i)
 		}
 	}
 	t.Fields = slices.Clone(t.allowed)
 	for _, e := range unmatched {
 		t.Fields = slices.DeleteFunc(t.Fields, func(i int) bool {
-			return t.columns[i].number == 0 && t.columns[i].typeOID == e.Type
+			return e.Input == "" && t.columns[i].number == 0 && t.columns[i].typeOID == e.Type
 		})
 	}
 	for _, i := range t.Fields {

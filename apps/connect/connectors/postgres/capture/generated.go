@@ -50,17 +50,22 @@ func (t *table) widen(c *change) {
 	}
 }
 
-// inputsSQL reads the trees of the expressions, which needs no lock on the table. A table's owner
-// must not get code run with the connector's rights, so only compiled functions are computable.
-const inputsSQL = `SELECT attname, ARRAY(SELECT DISTINCT i.attname::text
-			FROM regexp_matches(adbin::text, ':varattno (-?\d+)', 'g') m
-				JOIN pg_attribute i ON i.attrelid = adrelid AND i.attnum = m[1]::int),
+// expressionsSQL finds the trees of generated columns, which needs no lock on their tables.
+const expressionsSQL = `FROM pg_attribute JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
+	WHERE attgenerated <> ''`
+
+// inputNumbersSQL numbers the columns in such a tree.
+const inputNumbersSQL = `ARRAY(SELECT m[1]::int FROM regexp_matches(adbin::text, ':varattno (-?\d+)', 'g') m)`
+
+// inputsSQL describes the expressions of a table. Its owner must not get code run with the
+// connector's rights, so only compiled functions are computable.
+const inputsSQL = `SELECT attname, ARRAY(SELECT i.attname::text FROM pg_attribute i
+			WHERE i.attrelid = adrelid AND i.attnum = ANY (` + inputNumbersSQL + `)),
 		adbin::text NOT LIKE '%COERCETODOMAIN%' AND NOT EXISTS (
 			SELECT FROM regexp_matches(adbin::text, ':(?:op)?funcid (\d+)', 'g') m
 				JOIN pg_proc f ON f.oid = m[1]::oid JOIN pg_language l ON l.oid = prolang
 			WHERE f.oid >= 16384 AND lanname NOT IN ('c', 'internal'))
-	FROM pg_attribute JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
-	WHERE attrelid = $1 AND attgenerated <> ''`
+	` + expressionsSQL + ` AND attrelid = $1`
 
 // readInputs notes what the generated columns of a table are computed from.
 func (d *database) readInputs(ctx context.Context, t *table) error {

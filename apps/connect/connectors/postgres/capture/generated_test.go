@@ -57,18 +57,39 @@ func testGeneratedColumnsAreLookedUp(r *rig) {
 }
 
 func testGeneratedFromSecrets(r *rig) {
-	r.exec("CREATE TABLE a (id int PRIMARY KEY, email text, folded text GENERATED ALWAYS AS (lower(email)) STORED)")
-	const mask = "column.mask.with.1.chars=public.a."
-	r.contains(check(r.Context(), r.task(mask+"email")), "public.a.folded is computed from the masked column email")
-	r.contains(check(r.Context(), r.task("column.exclude.list=public.a.email")), "computed from the excluded column email")
+	r.exec(`CREATE TABLE a (id int PRIMARY KEY, email text, folded text GENERATED ALWAYS AS (lower(email)) STORED,
+			next int GENERATED ALWAYS AS (id + 1) STORED); INSERT INTO a VALUES (1, 'Secret');
+		CREATE TABLE bare (note text, email text)`)
+	const mask, asked = "column.mask.with.1.chars=public.a.", generatedSetting + "=true"
+	r.contains(check(r.Context(), r.task(mask+"email", asked)), "a.folded is computed from the masked column email")
+	r.contains(check(r.Context(), r.task("column.exclude.list=public.a.email", asked)), "the excluded column email")
 	r.contains(check(r.Context(), r.task(mask+"email", "table.sync=true")), "computed from the masked column email")
-	r.start(mask + "(email|folded)")
+	r.must(check(r.Context(), r.task(mask+"email")))
+	r.start(mask+"email", "column.exclude.list=public.bare.email", "strict.masks=false")
+	r.expect(r.drain(), "a r {id:1} null {id:1,email:*,next:2}")
+	r.contains(r.detail("generated columns"), "public.a.folded")
+	r.exec(`ALTER TABLE bare ADD words tsvector GENERATED ALWAYS AS (to_tsvector('simple', email)) STORED;
+		UPDATE a SET email = 'Other'; INSERT INTO bare VALUES ('n', 'Secret')`)
+	r.expectOnly("a u {id:1} null {id:1,email:*,next:2}", "bare c null null {note:n}")
+	r.start(mask+"email,public.a.folded", "strict.masks=true")
+	r.expect(r.take(1), "a r {id:1} null {id:1,email:*,folded:*,next:2}")
 	r.drain()
-	r.exec("INSERT INTO a VALUES (1, 'Secret')")
-	r.expect(r.drain(), "a c {id:1} null {id:1,email:*,folded:*}")
-	r.exec("ALTER TABLE a ADD again text GENERATED ALWAYS AS (email) STORED")
-	r.contains(r.failure(), "public.a.again is computed")
+	r.start(asked)
+	r.contains(r.failure(), "public.bare")
 	r.expect(r.take(0))
+}
+
+// TestSecretsOfADroppedTable has generated values in the stream whose expression the catalog has
+// lost.
+func TestSecretsOfADroppedTable(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, servers.StartPostgres18(t), "dropped")
+	r.exec(`CREATE TABLE a (id int PRIMARY KEY, note text, email text, virtual text GENERATED ALWAYS AS (email),
+		folded text GENERATED ALWAYS AS (lower(email)) STORED)`)
+	r.start("column.exclude.list=public.a.email")
+	r.drain()
+	r.whileStopped("INSERT INTO a VALUES (1, 'n', 'Secret')", "DROP TABLE a")
+	r.expect(r.drain(), "a c {id:1} null {id:1,note:n}")
 }
 
 func TestGeneratedColumnsOfPostgres18(t *testing.T) {

@@ -123,7 +123,7 @@ func (a attribute) hashes() []byte {
 // isSent reports whether events have the column at a place.
 func (o *options) isSent(t *listed, excluded exclusions, i int) bool {
 	e, isProtected := excluded[i+1]
-	isExcluded := isProtected && o.Columns.Exclude.Match(e.String())
+	isExcluded := isProtected && o.leavesOut(e)
 	name := t.attributes[i].Name
 	if t.hasGenerated {
 		name += t.attributes[i].Generated
@@ -139,7 +139,7 @@ func (o *options) nextLayout(old layout, t *listed) layout {
 	next.HasGenerated = true
 	next.Files = checksum(t.File, t.files)
 	next.Versions = versionsOf(t.attributes)
-	next.Excluded = o.nextExclusions(old.Excluded, t.names, t.Columns)
+	next.Excluded = o.nextExclusions(old.Excluded, t.names, t.catalogTable)
 	next.KeySchema = cmp.Or(keySchemaOf(t.attributes), old.KeySchema)
 	next.KeyForm = cmp.Or(o.keyForm(t), old.KeyForm)
 	isOutsideKey := func(a attribute) bool { return a.Key == "" }

@@ -67,7 +67,7 @@ func (o *options) protectedColumns(old exclusions, t *catalogTable) exclusions {
 	for _, p := range t.tree() {
 		names = append(names, p.String())
 	}
-	return o.nextExclusions(old, names, t.Columns)
+	return o.nextExclusions(old, names, t)
 }
 
 // updateGuards returns the guards by OID. It covers the tables outside the lists too, since a
