@@ -45,7 +45,7 @@ func TestCapture(t *testing.T) {
 		"republished": testAlteredPublication, "routes": testRoutes, "rekeyed": testReplacedKey, "excluded": testExcludedColumn,
 		"null_key": testNullInAKey, "compacted_gap": testGapInACompactedTopic,
 		"partition_defaults": testDefaultInPartitions,
-		"unlogged":           testUnloggedPartition, "attached": testAttachedPartition,
+		"unlogged": testUnloggedPartition, "attached": testAttachedPartition,
 		"labels": testRenamedLabel, "spellings": testKeySpellings,
 		"inherited": testExcludedInPartitions, "sticky": testExcludedAfterRenames, "doubles": testDoubleKeys, "locks": testSnapshotUnlocks,
 		"returned": testPassingTableName, "passing": testPassingColumns, "hashed": testExcludedWhileReplaced,
@@ -71,7 +71,7 @@ func TestCapture(t *testing.T) {
 		"outbox": testOutboxPublishesOnlyInserts, "mixed": testOutboxBesideOtherTables,
 		"refused":   testUncapturedTablesAreRefused,
 		"generated": testGeneratedColumns, "sought": testGeneratedColumnsAreLookedUp,
-		"derived":  testGeneratedFromSecrets,
+		"derived": testGeneratedFromSecrets, "described": testDeferredKeysDescribedAgain,
 		"withheld": testExcludedTableIsRenamed, "repeats": testKeylessGapStops, "months": testIntervalWithMonths,
 		"operators": testOperatorsOutsideTheSearchPath, "upgraded": testUpgradeReadsNothing, "truncated": testTruncates,
 	} {

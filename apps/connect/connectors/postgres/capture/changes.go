@@ -1,7 +1,9 @@
 package capture
 
 import (
+	"cmp"
 	"context"
+	"reflect"
 	"slices"
 
 	"github.com/jackc/pglogrepl"
@@ -20,6 +22,18 @@ type relation struct {
 	hasSignals bool
 	// table is nil until a change needs it.
 	table *table
+	// earlier is the table of an equal description before this one, or nil.
+	earlier *table
+}
+
+// noteDescription replaces a relation, since the catalog may have changed even if its columns have
+// not.
+func (r *stream) noteDescription(m *pglogrepl.RelationMessage) {
+	next := &relation{described: m, hasSignals: r.options.IsSignalTable(m.Namespace, m.RelationName)}
+	if old := r.relations[m.RelationID]; old != nil && reflect.DeepEqual(old.described, m) {
+		next.earlier = cmp.Or(old.table, old.earlier)
+	}
+	r.relations[m.RelationID] = next
 }
 
 // applyChange adds the events of a change, unless the topics have them already.
@@ -70,6 +84,9 @@ func (r *stream) table(ctx context.Context, oid uint32) (_ *table, err error) {
 		found.table, err = r.describe(ctx, *found.described)
 		if found.table == nil || err != nil {
 			found.isExcluded = true
+			return nil, err
+		}
+		if err := r.keepClaims(ctx, found.earlier, found.table); err != nil {
 			return nil, err
 		}
 		r.tables.reportFindings(found.table)

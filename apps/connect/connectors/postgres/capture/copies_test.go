@@ -36,6 +36,21 @@ func testDeferredKeys(r *rig) {
 	}
 }
 
+// testDeferredKeysDescribedAgain repeats a description within a transaction: first by a GRANT, and
+// then by a rewrite that changes a claimed row.
+func testDeferredKeysDescribedAgain(r *rig) {
+	r.exec(`CREATE TABLE d (id int PRIMARY KEY DEFERRABLE INITIALLY DEFERRED, v text);
+		INSERT INTO d VALUES (1, 'a'), (2, 'b')`)
+	r.start("tombstones.on.delete=false")
+	r.drain()
+	r.exec("UPDATE d SET id = 2 WHERE v = 'a'; GRANT SELECT ON d TO PUBLIC; UPDATE d SET id = 3 WHERE v = 'b'")
+	r.expect(r.drain(), "d d {id:1} {id:1,v:a} null", "d c {id:2} null {id:2,v:a}", "d c {id:3} null {id:3,v:b}")
+	r.exec("DELETE FROM d")
+	r.drain()
+	r.exec("INSERT INTO d VALUES (1, 'a'); ALTER TABLE d ALTER v TYPE text USING upper(v); DELETE FROM d")
+	r.expect(r.drain(), "d c {id:1} null {id:1,v:a}", "d d {id:1} {id:1,v:A} null")
+}
+
 func testMissingDeletes(r *rig) {
 	r.exec(`CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY); CREATE TABLE c (id int);
 		CREATE TABLE p (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1);

@@ -105,6 +105,31 @@ func (c *claims) hash(t *table, cells []cell) (key, row uint64) {
 	return key, row
 }
 
+// keepClaims hands the transaction's claims over to a table that has been described again. The
+// server does that at any time, as when it resets its caches. Only an altered column can have
+// changed the claimed rows. Its version is then the transaction's, or a later one.
+func (r *stream) keepClaims(ctx context.Context, old, t *table) error {
+	latest := r.transaction.claims.latest
+	if old == nil || old.uniqueness != uniqueAtCommit || latest == nil || len(old.columns) != len(t.columns) {
+		return nil
+	}
+	if err := r.db.awaitVisible(ctx, r.transaction); err != nil {
+		return err
+	}
+	var isAltered bool
+	err := r.db.scan(ctx, `SELECT EXISTS (SELECT FROM pg_attribute
+		WHERE attrelid = $1 AND age(xmin) <= age($2::int8::text::xid))`, []any{t.oid, r.transaction.id}, &isAltered)
+	if isAltered || err != nil {
+		return err
+	}
+	for key, c := range latest {
+		if c.table == old {
+			latest[key] = claim{t, c.row}
+		}
+	}
+	return nil
+}
+
 // release adds the events for a key that a row has left. If another row may still have it, that is
 // read as it is now: its later changes follow in the stream.
 func (r *stream) release(ctx context.Context, t *table, old []cell, h holder, source *connect.Struct) error {

@@ -95,8 +95,7 @@ func (r *stream) apply(ctx context.Context, m message) (err error) {
 	case keepalive:
 		return nil
 	case description:
-		r.relations[m.RelationID] = &relation{described: m.RelationMessage,
-			hasSignals: r.options.IsSignalTable(m.Namespace, m.RelationName)}
+		r.noteDescription(m.RelationMessage)
 	case *change:
 		err = r.applyChange(ctx, m)
 	case *logicalMessage:
