@@ -136,6 +136,8 @@ func (db *database) defineColumn(f dbsink.Field, r *dbsink.Row, isNewTable bool)
 	sql += defaultClause(o, f.Schema, sql)
 	if isNewTable && !f.Schema.Optional && (f.Schema.Default == nil || o.Types == dbsink.DebeziumTypes) {
 		sql += " NOT NULL"
+	} else if strings.HasPrefix(sql, "timestamp") && !isKey {
+		sql += " NULL" // without explicit_defaults_for_timestamp, NOT NULL is implied
 	}
 	return name + sql
 }
@@ -163,7 +165,9 @@ func defaultClause(o *dbsink.Options, s *connect.Schema, typeSQL string) string 
 	e.IsLenient = true
 	value, err := e.appendField(nil, &column{kind: kind, family: familyOf(kind)},
 		&dbsink.Field{Data: connect.Data{Schema: s, Value: s.Default}})
-	if err != nil {
+	// Events have the epoch for a default of NOW(). A TIMESTAMP's limits depend on the session's zone.
+	isOutside := kind == "timestamp" && (string(value) < "'1970-01-02" || string(value) > "'2038-01-18")
+	if err != nil || isOutside {
 		return ""
 	}
 	return " DEFAULT " + string(value)

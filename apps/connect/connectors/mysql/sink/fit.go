@@ -20,7 +20,10 @@ import (
 // Even a strict server rounds numbers and times, cuts blanks, and guesses at texts. This file finds
 // such values.
 
-var errNoNumber = errors.New("the value is no finite number in the usual spelling")
+var (
+	errNoNumber      = errors.New("the value is no finite number in the usual spelling")
+	errNullTimestamp = errors.New("the value is null, but the column is NOT NULL")
+)
 
 // tolerate returns nil for the reason against a value if the server may decide.
 func (e *encoder) tolerate(c *column, reason error) error {

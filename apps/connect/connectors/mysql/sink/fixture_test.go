@@ -36,7 +36,8 @@ func TestMariaDB(t *testing.T) { runAll(t, servers.StartMariaDB) }
 
 // runAll runs each test in a database of its own, on a server with awkward settings.
 func runAll(t *testing.T, start func(*testing.T, ...string) *servers.MySQL) {
-	server := start(t, "--max-allowed-packet=1M", "--sql-mode=NO_BACKSLASH_ESCAPES,ANSI_QUOTES", "--default-time-zone=+02:00")
+	server := start(t, "--max-allowed-packet=1M", "--sql-mode=NO_BACKSLASH_ESCAPES,ANSI_QUOTES", "--default-time-zone=+02:00",
+		"--explicit-defaults-for-timestamp=OFF")
 	testReadOnly(&fixture{T: t, server: server, db: server.CreateDatabase(t, "standby"), database: "standby"})
 	for name, test := range map[string]func(*fixture){
 		"values": testValues, "unfit": testUnfitValues, "types": testCreatedTypes, "java_values": testJavaValues,
@@ -45,7 +46,7 @@ func runAll(t *testing.T, start func(*testing.T, ...string) *servers.MySQL) {
 		"new_key": testNewKey, "foreign_keys": testForeignKeys, "engines": testEngines, "packets": testPackets,
 		"deadlock": testDeadlock, "ddl": testCrashAfterDDL, "fencing": testFencing, "offsets": testOffsets,
 		"together": testCreatingTogether, "rights": testRights, "conformance": testConformance,
-		"from_postgres": testCopyOfPostgres,
+		"from_postgres": testCopyOfPostgres, "timestamps": testCreatedTimestamps,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -53,6 +53,8 @@ type column struct {
 	isGenerated bool
 	// isRequired is set for NOT NULL without a default.
 	isRequired bool
+	// fillsNull is set for a TIMESTAMP NOT NULL, in which a server can store its time for a null.
+	fillsNull bool
 	// isServersKey is set for the invisible primary key that MySQL can give a table without a key.
 	isServersKey bool
 }
@@ -123,7 +125,8 @@ func (db *database) describe(ctx context.Context, name dbsink.TableName) (*table
 		`SELECT column_name, column_type, data_type, collation_name, character_maximum_length, numeric_precision,
 			coalesce(numeric_scale, datetime_precision), generation_expression <> '',
 			is_nullable = 'NO' AND column_default IS NULL AND instr(extra, 'auto_increment') = 0,
-			column_name = 'my_row_id' AND instr(extra, 'auto_increment') AND instr(extra, 'INVISIBLE')
+			column_name = 'my_row_id' AND instr(extra, 'auto_increment') AND instr(extra, 'INVISIBLE'),
+			is_nullable = 'NO' AND data_type = 'timestamp'
 			FROM information_schema.columns WHERE %s ORDER BY ordinal_position`,
 		`SELECT index_name, column_name, sub_part FROM information_schema.statistics
 			WHERE %s AND non_unique = 0 ORDER BY index_name, seq_in_index`,
@@ -181,6 +184,7 @@ func (t *table) addColumn(row mysql.Row) {
 	c.isUnsigned = strings.Contains(c.typeSQL, " unsigned")
 	c.isRequired = row.Int(8) == 1 && !c.isGenerated
 	c.isServersKey = row.Int(9) == 1
+	c.fillsNull = row.Int(10) == 1
 	if c.family == floatFamily && row.Text(6) == "" {
 		c.scale = -1
 	}

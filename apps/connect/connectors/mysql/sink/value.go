@@ -66,6 +66,8 @@ func (e *encoder) appendField(dst []byte, c *column, f *dbsink.Field) (_ []byte,
 	switch {
 	case f.Exact != nil && !f.IsApproximate:
 		dst = append(dst, f.Exact...)
+	case f.Value == nil && c.fillsNull:
+		return append(dst, "NULL"...), e.tolerate(c, errNullTimestamp)
 	case f.Value == nil:
 		return append(dst, "NULL"...), nil
 	default:

@@ -132,6 +132,25 @@ func testCreatedTypes(f *fixture) {
 	}
 }
 
+// Change events have the epoch as the default of a column whose default is the present time.
+func testCreatedTimestamps(f *fixture) {
+	zoned := func(value, fallback any) connect.Data {
+		d := typed(connect.TypeString, cdc.ZonedTimestampName, value)
+		d.Schema.Default = fallback
+		return d
+	}
+	const epoch, day = "1970-01-01T00:00:00.000000Z", "2024-01-01T00:00:00Z"
+	k := f.open("t", debezium, evolves)
+	k.write(flattened(zoned(nil, nil), zoned(nil, epoch), zoned(day, "9999-12-31T00:00:00Z"), zoned(nil, day)))
+	f.want("SELECT * FROM t", "NULL|NULL|2024-01-01 02:00:00.000000|NULL")
+	k.write(flattened(zoned(nil, nil), zoned(nil, epoch), zoned(nil, nil), zoned(nil, day), zoned(nil, epoch)))
+	f.db.Run("INSERT INTO t () VALUES ()")
+	f.want("SELECT count(c0), count(c1), count(c2), max(c3), count(c4) FROM t", "0|0|1|2024-01-01 02:00:00.000000|0")
+
+	f.db.Run("CREATE TABLE required (c0 timestamp(6) NOT NULL DEFAULT current_timestamp(6))")
+	f.expect(f.open("required", debezium).try(flattened(zoned(nil, nil))), "rejected 1")
+}
+
 func testJavaValues(f *fixture) {
 	f.db.Run("CREATE TABLE t (c0 int AUTO_INCREMENT PRIMARY KEY, c1 varchar(2), c2 int, c3 int, c4 date, c5 datetime)")
 	k := f.open("t", confluent, "insert.mode=upsert", "pk.mode=record_value", "pk.fields=c0", "db.timezone=Asia/Seoul",

@@ -21,7 +21,7 @@ func (c *column) widerTypes(f *dbsink.Field) (all []*column) {
 	add := func(typeSQL string, size, scale int) {
 		kind, _, _ := strings.Cut(typeSQL, "(")
 		all = append(all, &column{typeSQL: typeSQL, kind: kind, family: familyOf(kind), collation: c.collation,
-			length: size, precision: size, scale: scale})
+			length: size, precision: size, scale: scale, fillsNull: c.fillsNull})
 	}
 	switch bits := c.integerBits(); {
 	case c.family == floatFamily && f.Schema != nil:
