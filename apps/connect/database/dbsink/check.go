@@ -129,8 +129,9 @@ func (o *Options) foreseeOrigins(t *connect.Task) (all []Origin) {
 
 // foreseeTopic returns a topic's name after the transforms, unless that can depend on the records.
 func foreseeTopic(t *connect.Task, topic string) (_ string, isKnown bool) {
-	const keepTopic = `Cast DropHeaders ExtractField ExtractNewRecordState Flatten HeaderFrom HoistField InsertField
-		InsertHeader MaskField ReplaceField SetSchemaMetadata TimestampConverter TombstoneHandler ValueToKey`
+	const keepTopic = `Cast DropHeaders ExtractField ExtractNewRecordState Flatten GzipDecompress HeaderFrom
+		HoistField InsertField InsertHeader MaskField ReplaceField SetSchemaMetadata TimestampConverter
+		TombstoneHandler ValueToKey`
 	record := connect.Record{Topic: topic}
 	for _, alias := range t.Config.List("transforms") {
 		given := t.Config.Below("transforms." + alias + ".")

@@ -1,8 +1,11 @@
 package transform
 
 import (
+	"bytes"
+	"compress/gzip"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -12,6 +15,8 @@ const confluentPackage = "io.confluent.connect.transforms."
 // confluentClasses follow Confluent's documentation. Their source is closed, so none is complete.
 func confluentClasses() []*class {
 	return []*class{tombstoneHandler(),
+		gzipDecompress("$Key", func(r *connect.Record) *connect.Data { return &r.Key }),
+		gzipDecompress("$Value", func(r *connect.Record) *connect.Data { return &r.Value }),
 		extractTopic("$Key", func(r *connect.Record, field string) (connect.Data, error) { return wholeOrField(r.Key, field) }),
 		extractTopic("$Value", func(r *connect.Record, field string) (connect.Data, error) { return wholeOrField(r.Value, field) }),
 		extractTopic("$Header", lastHeader)}
@@ -36,6 +41,37 @@ func tombstoneHandler() *class {
 			return false, nil
 		}, nil
 	}}
+}
+
+// decompressedMax bounds the memory that one small record can take.
+const decompressedMax = 64 << 20
+
+func gzipDecompress(suffix string, part func(*connect.Record) *connect.Data) *class {
+	apply := func(r *connect.Record) (bool, error) {
+		d := part(r)
+		packed, isBytes := d.Value.([]byte)
+		switch {
+		case d.Value == nil:
+			return true, nil
+		case !isBytes:
+			return false, fmt.Errorf("it needs bytes, and has got %s: use ByteArrayConverter", kindOf(d.Value))
+		}
+		var whole []byte
+		reader, err := gzip.NewReader(bytes.NewReader(packed))
+		if err == nil {
+			whole, err = io.ReadAll(io.LimitReader(reader, decompressedMax+1))
+		}
+		switch {
+		case err != nil:
+			return false, fmt.Errorf("the bytes are no whole gzip stream: %w", err)
+		case len(whole) > decompressedMax:
+			return false, fmt.Errorf("it decompresses to more than %d MiB", decompressedMax>>20)
+		}
+		d.Value = whole
+		return true, nil
+	}
+	return &class{Name: confluentPackage + "GzipDecompress" + suffix,
+		New: func(connect.Use) (connect.Transform, error) { return apply, nil }}
 }
 
 func extractTopic(suffix string, read func(r *connect.Record, field string) (connect.Data, error)) *class {

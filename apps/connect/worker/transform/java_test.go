@@ -1,6 +1,8 @@
 package transform
 
 import (
+	"bytes"
+	"compress/gzip"
 	"errors"
 	"testing"
 
@@ -46,6 +48,24 @@ func TestJavasTransformsStopAtANullInAKey(t *testing.T) {
 			t.Errorf("%sExtractField has made %s, %v", prefix, showData(r.Key), err)
 		}
 	}
+}
+
+func TestGzipIsDecompressed(t *testing.T) {
+	pack := func(content []byte) []byte {
+		var packed bytes.Buffer
+		w, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed)
+		w.Write(content)
+		w.Close()
+		return packed.Bytes()
+	}
+	abc, mebibyte := pack([]byte("abc")), pack(make([]byte, 1<<20))
+	check(t, []example{
+		{"GzipDecompress$Value", connect.Bytes(abc), `bytes "YWJj"`},
+		{"GzipDecompress$Value", connect.Data{}, "null"},
+		{"GzipDecompress$Value", connect.Bytes(abc[:len(abc)-1]), "error: no whole gzip stream"},
+		{"GzipDecompress$Value", connect.Bytes(bytes.Repeat(mebibyte, 65)), "error: more than 64 MiB"},
+		{"GzipDecompress$Key", connect.Bytes(abc), "error: use ByteArrayConverter"},
+	})
 }
 
 func TestConfluentsTransforms(t *testing.T) {
