@@ -85,6 +85,9 @@ func differences(c connect.Config) (all []string) {
 	case mode == "timestamp":
 		all = append(all, "if Java's task stops among rows of one timestamp, its offset repeats them: take it over while it is idle")
 	}
+	if !c.Has("timestamp.granularity") {
+		all = append(all, "without timestamp.granularity, the task stops at a time with microseconds")
+	}
 	if numericMapping(c) != "none" {
 		all = append(all, "a numeric column without a precision stays a Decimal, whereas Java cuts it to an int8")
 	}
