@@ -32,6 +32,8 @@ type behavior struct {
 	ignoresTimeZone bool
 	// deletesByValue accepts delete.enabled with pk.mode=record_value.
 	deletesByValue bool
+	// spellsKeySettings makes messages name primary.key.mode and primary.key.fields.
+	spellsKeySettings bool
 	// skipsSchemaChanges skips the events of a schema change topic.
 	skipsSchemaChanges bool
 	// refusesCloudEvents takes a CloudEvent as a bad record instead of a row.
@@ -57,6 +59,7 @@ func behaviorOf(c connect.Config) behavior {
 			usesSourceColumns:    true,
 			ignoresTimeZone:      true,
 			deletesByValue:       true,
+			spellsKeySettings:    true,
 			skipsSchemaChanges:   true,
 			refusesCloudEvents:   true,
 			writesBooleansAsBits: true,
@@ -75,6 +78,15 @@ func behaviorOf(c connect.Config) behavior {
 		}
 	}
 	return behavior{}
+}
+
+// spell gives the settings in a message the names of the class. A second name beside the user's
+// would be refused.
+func (o *Options) spell(message string) string {
+	if o.behavior.spellsKeySettings {
+		return strings.ReplaceAll(message, "pk.", "primary.key.")
+	}
+	return message
 }
 
 func javaClasses(driverSettings []connect.Setting) []connect.JavaClass {

@@ -133,11 +133,12 @@ func (o *Options) readRow(r *Row, record *connect.Record) error {
 		return err
 	}
 	o.readExact(r, image)
-	switch {
-	case !r.hasNullKey():
+	switch null := r.findNullKey(); {
+	case null < 0:
 	case r.Op == OpInsert && r.Fields[0].Schema != nil: // the database may fill it in
 	case !o.IsLenient || r.Fields[0].Schema == nil:
-		return errors.New("a field of the key is null")
+		return fmt.Errorf(o.spell("the field %q of the key is null: choose other fields in pk.fields"),
+			text.Clip(r.Fields[null].Name, 100))
 	case r.Op == OpUpsert: // it equals no key
 		r.Op = OpInsert
 	}
@@ -171,8 +172,11 @@ func (r *Row) field(name string) *Field {
 	return nil
 }
 
-func (r *Row) hasNullKey() bool {
-	return slices.ContainsFunc(r.Fields[:r.Keys], func(f Field) bool { return f.Value == nil && f.Exact == nil })
+func (r *Row) hasNullKey() bool { return r.findNullKey() >= 0 }
+
+// findNullKey returns the index of the first null in the key, or -1.
+func (r *Row) findNullKey() int {
+	return slices.IndexFunc(r.Fields[:r.Keys], func(f Field) bool { return f.Value == nil && f.Exact == nil })
 }
 
 func (o *Options) readKey(r *Row, record *connect.Record, value connect.Data) (err error) {
@@ -187,13 +191,14 @@ func (o *Options) readKey(r *Row, record *connect.Record, value connect.Data) (e
 	case o.keyMode == "" && r.Change.IsEvent && record.Key.Value == nil:
 	case o.keyMode == "" && !r.Change.IsEvent && !r.isTombstone && o.insertMode != "upsert" && o.insertMode != "update":
 	case record.Key.Value == nil:
-		err = errors.New("the record has no key: set pk.mode to record_value, and pk.fields")
+		err = errors.New(o.spell("the record has no key: set pk.mode to record_value, and pk.fields"))
 	case convert.IsObject(record.Key):
 		err = o.pickKey(r, record.Key, "key")
 	case len(o.keyFields) == 1:
 		r.Fields = append(r.Fields, Field{Name: o.fold(o.keyFields[0]), Data: record.Key})
 	case o.keyMode != "" || !r.isTombstone:
-		err = errors.New("the key is no struct or JSON object: name its column in pk.fields, or check key.converter")
+		err = errors.New(o.spell("the key is no struct or JSON object: name its column in pk.fields, " +
+			"or check key.converter"))
 	}
 	r.Keys = len(r.Fields)
 	return err
@@ -211,7 +216,7 @@ func (o *Options) pickKey(r *Row, from connect.Data, what string) error {
 	for _, name := range o.keyFields {
 		d, ok := from.Field(name)
 		if !ok {
-			return fmt.Errorf("the %s lacks the field %q of pk.fields", what, text.Clip(name, 100))
+			return fmt.Errorf("the %s lacks the field %q of %s", what, text.Clip(name, 100), o.spell("pk.fields"))
 		}
 		r.Fields = append(r.Fields, Field{Name: o.fold(name), Data: d})
 	}
@@ -226,11 +231,12 @@ func (o *Options) chooseOperation(r *Row) error {
 	switch {
 	case r.isTombstone && r.Keys == 0:
 	case r.Change.Op == cdc.Delete && (r.Keys == 0 || o.keyMode == "kafka"):
-		return errors.New("a delete event has no key: set pk.mode to record_value with pk.fields, or delete.enabled to false")
+		return errors.New(o.spell("a delete event has no key: set pk.mode to record_value with pk.fields, " +
+			"or delete.enabled to false"))
 	case r.isTombstone || r.Change.Op == cdc.Delete:
 		r.Op = OpDelete
 	case r.Keys == 0 && !isLog && (r.Change.Op == cdc.Update || o.insertMode == "update"):
-		return errors.New("an update event has no key: set pk.mode to record_value with pk.fields")
+		return errors.New(o.spell("an update event has no key: set pk.mode to record_value with pk.fields"))
 	case r.Keys == 0 || o.insertMode == "insert" || (o.insertMode == "" && !r.Change.IsEvent):
 		r.Op = OpInsert
 	case o.insertMode == "update":

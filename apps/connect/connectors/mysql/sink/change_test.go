@@ -30,6 +30,15 @@ func testModes(f *fixture) {
 	f.want("SELECT * FROM log", "log|0|0|x|NULL", "log|0|1|NULL|1")
 }
 
+func testKeyAdvice(f *fixture) {
+	r := flattened(connect.String("k"), typed(connect.TypeInt32, "", nil))
+	for class, setting := range map[string]string{confluent: "pk.fields", debezium: "primary.key.fields"} {
+		k := f.open("t", class, evolves, "insert.mode=upsert", "pk.mode=record_value", "rename.check=false")
+		f.expect(k.try(r), "rejected 1")
+		f.expect(k.rejected[0], `the field "c1" of the key is null: choose other fields in `+setting)
+	}
+}
+
 func testUnchangedValues(f *fixture) {
 	const unchanged = `,"v":2,"body":"` + cdc.Unavailable + `"`
 	with := func(r connect.Record, header, key string) connect.Record {

@@ -46,7 +46,7 @@ func runAll(t *testing.T, start func(*testing.T, ...string) *servers.MySQL) {
 		"new_key": testNewKey, "foreign_keys": testForeignKeys, "engines": testEngines, "packets": testPackets,
 		"deadlock": testDeadlock, "ddl": testCrashAfterDDL, "fencing": testFencing, "offsets": testOffsets,
 		"together": testCreatingTogether, "rights": testRights, "conformance": testConformance,
-		"from_postgres": testCopyOfPostgres, "timestamps": testCreatedTimestamps,
+		"from_postgres": testCopyOfPostgres, "timestamps": testCreatedTimestamps, "key_advice": testKeyAdvice,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
