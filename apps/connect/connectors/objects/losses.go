@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"github.com/troupe-broker/troupe/apps/connect/connectors/objects/format"
-	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/shared/headerless"
 	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -61,9 +60,8 @@ func exceedsDouble(value any) bool {
 	switch v := value.(type) {
 	case connect.Number:
 		f, err := strconv.ParseFloat(string(v), 64)
-		digits, _ := cdc.SplitNumber(make([]byte, 0, 32), []byte(v))
 		// The encoder refuses a number that is out of range.
-		return err == nil && !cdc.PrintsAs(f, 64, digits, true)
+		return err == nil && !convert.PrintsAs(f, 64, string(v), true)
 	case []any:
 		return slices.ContainsFunc(v, exceedsDouble)
 	case connect.Map:

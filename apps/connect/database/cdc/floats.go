@@ -1,7 +1,6 @@
 package cdc
 
 import (
-	"bytes"
 	"math"
 	"math/big"
 	"strconv"
@@ -37,39 +36,4 @@ func ExceedsFloat(d connect.Data, bits int) bool {
 	}
 	printed, _ := new(big.Rat).SetString(strconv.FormatFloat(f, 'e', -1, bits))
 	return number.Cmp(printed) != 0
-}
-
-// SplitNumber returns the digits of a number without zeros at either end, and the power of ten of
-// the last one.
-func SplitNumber(dst, text []byte) (digits []byte, power int) {
-	isFraction := false
-	for i, b := range text {
-		if b == 'e' || b == 'E' {
-			exponent, _ := strconv.ParseInt(string(bytes.TrimSpace(text[i+1:])), 10, 32)
-			power += int(exponent)
-			break
-		}
-		isDigit := '0' <= b && b <= '9'
-		if isDigit && isFraction {
-			power--
-		}
-		if isDigit && (b != '0' || len(dst) > 0) {
-			dst = append(dst, b)
-		}
-		isFraction = isFraction || b == '.'
-	}
-	digits = bytes.TrimRight(dst, "0")
-	return digits, power + len(dst) - len(digits)
-}
-
-// PrintsAs reports whether a float is printed with the digits from [SplitNumber]: in its shortest
-// form, or with mayBeLonger also when it is rounded to as many digits.
-func PrintsAs(f float64, bits int, digits []byte, mayBeLonger bool) bool {
-	const digitsMax = 800
-	matches := func(precision int) bool {
-		text := strconv.AppendFloat(make([]byte, 0, 40), f, 'e', precision, bits)
-		printed, _ := SplitNumber(make([]byte, 0, 40), text)
-		return bytes.Equal(printed, digits)
-	}
-	return matches(-1) || (mayBeLonger && matches(min(len(digits), digitsMax)-1))
 }

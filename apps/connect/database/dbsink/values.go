@@ -95,8 +95,8 @@ func LogicalName(s *connect.Schema) string {
 	return s.Name
 }
 
-// SplitNumber is [cdc.SplitNumber] for the dialects.
-func SplitNumber(dst, text []byte) (digits []byte, power int) { return cdc.SplitNumber(dst, text) }
+// SplitNumber is [convert.SplitNumber] for the dialects.
+func SplitNumber(dst, text []byte) (digits []byte, power int) { return convert.SplitNumber(dst, text) }
 
 // CheckFloat passes a number if the nearest float, printed with as many digits, gives it back.
 func CheckFloat(text []byte, bits int) error {
@@ -108,7 +108,7 @@ func CheckFloat(text []byte, bits int) error {
 		return nil
 	}
 	f, err := strconv.ParseFloat(string(bytes.TrimSpace(text)), bits)
-	if err != nil || cdc.PrintsAs(f, bits, digits, true) {
+	if err != nil || convert.PrintsAs(f, bits, string(text), true) {
 		return nil
 	}
 	return ErrRounded

@@ -114,9 +114,9 @@ func (c conformer) number(to *connect.Schema, number connect.Number) (any, error
 	var isLost bool
 	switch f := value.(type) {
 	case float32:
-		isLost = isRounded(string(number), float64(f), 32)
+		isLost = !PrintsAs(float64(f), 32, string(number), true)
 	case float64:
-		isLost = isRounded(string(number), f, 64)
+		isLost = !PrintsAs(f, 64, string(number), true)
 	}
 	if isLost {
 		c.found.add(c.field, roundedFloat)

@@ -142,7 +142,7 @@ func (r *jsonReader) float(bits int) (float64, error) {
 	case r.accept(`"-Infinity"`):
 		return math.Inf(-1), nil
 	}
-	number, isWhole, err := r.number("a number")
+	number, _, err := r.number("a number")
 	if err != nil {
 		return 0, err
 	}
@@ -150,7 +150,7 @@ func (r *jsonReader) float(bits int) (float64, error) {
 	if err != nil {
 		return 0, r.fault("%s is no float%d", text.Clip(number, 40), bits)
 	}
-	if mayBeRounded(number, isWhole, bits) && isRounded(number, f, bits) {
+	if !IsFloatText(number, f, bits) {
 		r.found.add(r.field, roundedFloat)
 	}
 	return f, nil

@@ -1,8 +1,6 @@
 package convert
 
 import (
-	"math"
-	"strconv"
 	"strings"
 
 	"github.com/troupe-broker/troupe/sdk/connect"
@@ -41,44 +39,6 @@ var (
 	filledKey = connect.Loss{Cause: "the key has a null, for which Java's class writes the column's default",
 		Remedy: "set replace.null.with.default=false on that class, which can move such keys to other partitions"}
 )
-
-// isRounded reports whether the nearest float to a number has other digits than the number.
-func isRounded(number string, nearest float64, bits int) bool {
-	const digitsMax = 800 // no float has more
-	digits, size := significantDigits(number), math.Abs(nearest)
-	switch {
-	case digits == significantDigits(strconv.FormatFloat(size, 'e', -1, bits)):
-		return false
-	case len(digits) > digitsMax:
-		return true
-	}
-	return digits != significantDigits(strconv.FormatFloat(size, 'e', len(digits)-1, bits))
-}
-
-func significantDigits(number string) string {
-	if exponent := strings.IndexAny(number, "eE"); exponent >= 0 {
-		number = number[:exponent]
-	}
-	return strings.Trim(strings.Replace(number, ".", "", 1), "-0")
-}
-
-// mayBeRounded spares [isRounded] the numbers that are no longer than a float's own text.
-func mayBeRounded(number string, isWhole bool, bits int) bool {
-	alwaysExact, printed := 15, 17
-	if bits == 32 {
-		alwaysExact, printed = 6, 9
-	}
-	if isWhole {
-		return len(number) > alwaysExact
-	}
-	digits := 0
-	for i := 0; i < len(number) && number[i] != 'e' && number[i] != 'E'; i++ {
-		if c := number[i]; c > '0' || (c == '0' && digits > 0) {
-			digits++
-		}
-	}
-	return digits > printed
-}
 
 // IsConnectorMetadata reports whether a struct is one in which change capture describes its own
 // work, such as an event's source, and has no columns of a table.

@@ -2,6 +2,9 @@ package convert
 
 import (
 	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -55,11 +58,31 @@ func TestJSONThatItsSchemaCannotHoldStops(t *testing.T) {
 		`{"d":0.1,"f":0.1}`: "", `{"d":-0.10000000000000001,"f":0.10000000149011612}`: "",
 		`{"d":100000000000000000000000,"f":16777216}`: "", `{"d":0.000000000000000000000}`: "",
 		`{"d":9007199254740993}`: "t.d", `{"d":12345678901234567.891}`: "t.d", `{"f":16777217}`: "t.f",
+		`{"d":9007199254740993.0}`: "t.d", `{"d":9.007199254740993E15}`: "t.d", `{"d":90071992547409.93}`: "t.d",
+		`{"d":1e-400}`: "t.d", `{"f":1e-46}`: "t.f", `{"f":1.2345e-44}`: "t.f", `{"f":16777217.0}`: "t.f",
+		`{"f":123456.788}`: "t.f", `{"f":1234567.89}`: "t.f", `{"f":0.123456789}`: "t.f",
+		// These are from C's %.17g and %.9g, Java, RapidJSON, and a float that was printed as a double.
+		`{"d":1700000000.1234567,"f":123456.789}`: "", `{"d":2.82879384806159008E17,"f":1.23456792E8}`: "",
+		`{"d":1.9400994884341944E25,"f":1.17549435E-38}`: "", `{"d":4.9E-324,"f":1.4E-45}`: "",
+		`{"d":0.30000000000000007,"f":5.684341886080802e-14}`: "", `{"d":-0.0,"f":0e-400}`: "",
 	} {
 		if _, err := c.Decode(t.Context(), "t", []byte(payload), nil); name != "" {
 			stopsAt(t, err, name)
 		} else if err != nil {
 			t.Errorf("%s: %v", payload, err)
+		}
+	}
+}
+
+func TestEveryPrintedFloatIsExact(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 5000 {
+		double := math.Float64frombits(random.Uint64N(0x7ff << 52))
+		single := math.Float32frombits(random.Uint32N(0xff << 23))
+		for _, verb := range []string{"%v", "%.17g", "%.25e"} {
+			equal(t, IsFloatText(fmt.Sprintf(verb, double), double, 64), true)
+			equal(t, IsFloatText(fmt.Sprintf(verb, single), float64(single), 32), true)
+			equal(t, IsFloatText(fmt.Sprintf(verb, float64(single)), float64(single), 32), true)
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
@@ -48,10 +47,10 @@ func compareDigits(text string, f float64, bits int, mayBePrinted bool) error {
 	if string(strconv.AppendFloat(buffer[:0], f, 'f', -1, bits)) == text { // the usual case
 		return nil
 	}
-	digits, _ := cdc.SplitNumber(buffer[:0], []byte(text))
+	digits, _ := convert.SplitNumber(buffer[:0], []byte(text))
 	_, places, _ := strings.Cut(text, ".")
 	switch {
-	case cdc.PrintsAs(f, bits, digits, mayBePrinted):
+	case convert.PrintsAs(f, bits, text, mayBePrinted):
 		return nil
 	case !mayBePrinted || f == 0:
 	case bits == 64 && len(digits) <= printedDigits && len(places) > amountPlaces:
