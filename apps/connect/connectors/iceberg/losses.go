@@ -27,7 +27,7 @@ func (t *target) checkLosses(c *change) error {
 func (t *target) checkRow(c *change) error {
 	sh, task := &t.shape, &t.session.task.Task
 	for _, change := range sh.builder.Changes() {
-		if change.CanMerge || (change.Cause == rows.CauseBase64 && !c.isCaptured) {
+		if change.CanMerge {
 			continue
 		}
 		if err := task.Losses.Check(change.Loss); err != nil {

@@ -18,9 +18,7 @@ func testBytesInAStringColumn(f *fixture) {
 	captured := func(id int, e edge) string {
 		return fmt.Sprintf(`{"id":%d}|%s|__debezium.context.taskId=0`, id, edgeRecord(id, map[int]edge{0: e}))
 	}
-	f.open().write(captured(1, edge{`"string"`, `"x"`, ""})).
-		stops(captured(2, edge{`"bytes"`, `"AQI="`, ""}), "t.c0: the bytes become Base64")
-	f.open(chosenTypes + "c0:string").write()
+	f.open().write(captured(1, edge{`"string"`, `"x"`, ""})).write(captured(2, edge{`"bytes"`, `"AQI="`, ""}))
 	f.want(`{"c0":"x","id":1}`, `{"c0":"AQI=","id":2}`)
 }
 

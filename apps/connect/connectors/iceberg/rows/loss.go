@@ -51,9 +51,6 @@ var (
 	errMeaning   = &loss{"the value loses its logical type", noColumn}
 )
 
-// CauseBase64 loses nothing, but makes the copy of a table differ from its source.
-const CauseBase64 = "the bytes become Base64"
-
 // Change describes a value that a row does not have exactly. The row must not be stored unless
 // [connect.Losses.Check] allows that.
 type Change struct {
@@ -167,10 +164,6 @@ func (b *Builder) primitive(c *column, d connect.Data) (any, error) {
 	if err := b.accept(c, d, err); err != nil {
 		return nil, err
 	}
-	if kind == spec.String && !c.isChosen && isPlainBytes(d) {
-		remedy := "choose string or binary in " + b.rules.TypesSetting
-		b.changes = append(b.changes, Change{Loss: b.loss(c.path, CauseBase64, remedy)})
-	}
 	if err := c.Type.Check(value); err != nil || kind == spec.String {
 		return value, err
 	}
@@ -209,12 +202,6 @@ func (b *Builder) compareForms(c *column, d connect.Data, value any) error {
 		}
 	}
 	return nil
-}
-
-func isPlainBytes(d connect.Data) bool {
-	_, hasBytes := d.Value.([]byte)
-	_, _, isDecimal := convert.Decimal(d)
-	return hasBytes && !isDecimal
 }
 
 // isCode reports whether a text is like the postal code 01234 or the phone number +4930123.

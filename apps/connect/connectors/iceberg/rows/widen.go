@@ -137,7 +137,7 @@ func (b *Builder) widen(from *spec.Type, to *column, value any) (_ any, err erro
 		}
 		for _, change := range b.changes {
 			// Only the user turns decimals into floats.
-			if change.Cause != errNearest.cause && change.Cause != CauseBase64 {
+			if change.Cause != errNearest.cause {
 				return nil, fmt.Errorf("in the column %.200q, %s", change.Column, change.Cause)
 			}
 		}
