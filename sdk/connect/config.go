@@ -17,9 +17,7 @@ import (
 type Config struct {
 	settings []Setting
 	// values are those that are given, by the first name of each setting.
-	values map[string]string
-	// blanks are the settings that are given without a value.
-	blanks    []string
+	values    map[string]string
 	javaClass string
 }
 
@@ -33,6 +31,9 @@ func NewConfig(settings []Setting, values map[string]string) (Config, error) {
 		s := FindSetting(settings, name)
 		if s == nil {
 			errs = append(errs, unknownSetting(settings, name))
+			continue
+		}
+		if strings.TrimSpace(values[name]) == "" && !s.isVerbatim() && s.Kind != List {
 			continue
 		}
 		first := s.Name
@@ -49,9 +50,6 @@ func NewConfig(settings []Setting, values map[string]string) (Config, error) {
 			continue
 		}
 		c.values[first] = value
-		if strings.TrimSpace(values[name]) == "" {
-			c.blanks = append(c.blanks, first)
-		}
 	}
 	for _, s := range settings {
 		if s.IsRequired && !faulty[s.Name] && strings.TrimSpace(c.Text(s.Name)) == "" {
@@ -65,7 +63,8 @@ func NewConfig(settings []Setting, values map[string]string) (Config, error) {
 // the connector's own names, and for a connector that has run on release 0.3.0.
 func (c Config) JavaClass() string { return c.javaClass }
 
-// Has reports whether a setting is given.
+// Has reports whether a setting is given. A blank Boolean, Integer or choice is not, since it stands
+// for the default.
 func (c Config) Has(name string) bool {
 	_, has := c.values[name]
 	return has

@@ -3,7 +3,6 @@ package connect
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 
@@ -105,7 +104,7 @@ func (all *Losses) Accepts(l Loss) bool {
 		return false
 	}
 	name, value, _ := strings.Cut(l.Consent, "=")
-	if c := all.config; c.Has(name) && !slices.Contains(c.blanks, name) && c.Text(name) == value {
+	if c := all.config; c.Has(name) && c.Text(name) == value {
 		return true
 	}
 	return all.accepted.Match(l.Table) || all.accepted.Match(l.Name())

@@ -55,3 +55,16 @@ func TestTheErrorNamesASettingThatAcceptsTheLoss(t *testing.T) {
 		t.Errorf("%s does not accept the loss: %v", value, err)
 	}
 }
+
+func TestOnlyTextsAndListsCanBeBlank(t *testing.T) {
+	settings := []Setting{{Name: "choice", Default: "a", Choices: []string{"a"}},
+		{Name: "flag", Kind: Boolean, Default: "true"}, {Name: "number", Kind: Integer, Default: "1"},
+		{Name: "text", Default: "a"}, {Name: "list", Kind: List, Default: "a"}}
+	for _, s := range settings {
+		c, err := NewConfig(settings, map[string]string{s.Name: " "})
+		isGiven := s.Name == "text" || s.Name == "list"
+		if err != nil || c.Has(s.Name) != isGiven || (c.Text(s.Name) == s.Default) == isGiven {
+			t.Errorf("%s: Has is %v, the value %q, and the error %v", s.Name, c.Has(s.Name), c.Text(s.Name), err)
+		}
+	}
+}

@@ -72,6 +72,11 @@ func (s *Setting) Matches(name string) bool {
 	return name == s.Name || slices.Contains(s.Aliases, name)
 }
 
+// isVerbatim reports whether any text is a value of the setting, also a blank one.
+func (s *Setting) isVerbatim() bool {
+	return s.IsIgnored || ((s.Kind == Text || s.Kind == Password) && s.Choices == nil)
+}
+
 // normal returns a value in the form that Config reads, or its fault.
 func (s *Setting) normal(name, value string) (string, error) {
 	if s.Refusal != "" {
@@ -80,13 +85,11 @@ func (s *Setting) normal(name, value string) (string, error) {
 		}
 		return s.Default, nil
 	}
-	if s.IsIgnored || (s.Kind == Text || s.Kind == Password) && s.Choices == nil {
+	if s.isVerbatim() {
 		return value, nil
 	}
 	value = strings.TrimSpace(value)
 	switch {
-	case value == "" && s.Kind != List:
-		return s.Default, nil
 	case s.Kind == Boolean:
 		return choose(value, []string{"true", "false"})
 	case s.Kind == Integer:

@@ -159,9 +159,9 @@ func (all Dialects) NewOptions(t *connect.Task) (*Options, error) {
 		Modes:       modesOf(c),
 		batchRows:   int(max(c.Int("batch.size"), 1)),
 	}
-	o.hasChosenDeletes = isChosen(t, "delete.enabled")
-	o.hasChosenTruncates = isChosen(t, "truncate.enabled")
-	o.hasChosenInserts = isChosen(t, "insert.mode")
+	o.hasChosenDeletes = c.Has("delete.enabled")
+	o.hasChosenTruncates = c.Has("truncate.enabled")
+	o.hasChosenInserts = c.Has("insert.mode")
 	o.widens = o.evolves && c.Bool("widen.columns")
 	o.TrustsTables = c.Bool("trust.tables")
 	o.RejectsRefused = c.Bool("reject.refused.rows") && c.Text("errors.tolerance") == "all" &&
@@ -185,11 +185,6 @@ func (all Dialects) NewOptions(t *connect.Task) (*Options, error) {
 		o.server, err = dialect.Locate(t)
 	}
 	return o, errors.Join(err, o.setKey(), o.setNames(c), o.setValues(c))
-}
-
-// isChosen reports whether the user has written the value of a setting.
-func isChosen(t *connect.Task, name string) bool {
-	return t.Losses.Accepts(connect.Loss{Consent: name + "=" + t.Config.Text(name)})
 }
 
 func (o *Options) setValues(c connect.Config) (err error) {
