@@ -47,6 +47,8 @@ type reading struct {
 	// reader is nil before the first batch.
 	reader rowReader
 	hash   xxhash.Digest
+	// encoding replaces file.encoding, unless it is empty.
+	encoding string
 	// encoded has the last value as JSON.
 	encoded []byte
 	// isReread is set when records were read earlier, and the reading starts at the first anyway.
@@ -135,7 +137,7 @@ func (r *reading) openStream(name string, in io.Reader) error {
 	case rawFormat:
 		r.reader = newRawReader(in, r.options)
 	default:
-		options := r.options.text[name]
+		options := r.options.text[name].WithEncoding(r.encoding)
 		options.KeepsArrays = r.options.names != nil || sinkName().MatchString(r.name())
 		r.reader = tabular.NewReader(in, r.name(), options, tabular.Position{})
 	}
@@ -208,21 +210,9 @@ func (r *reading) resume() error {
 		r.isReread = r.earlier.records > 0
 		return r.open()
 	}
-	if err := r.open(); err != nil {
+	undecoded, err := r.passEarlier("")
+	if err != nil {
 		return err
-	}
-	var undecoded error
-	for r.records < r.earlier.records || r.earlier.version == r.version && r.rows < r.earlier.rows {
-		_, isBad, err := r.next()
-		if err == io.EOF {
-			break
-		}
-		if err != nil && !isBad {
-			return err
-		}
-		if undecoded == nil && errors.Is(err, tabular.ErrEncoding) {
-			undecoded = err
-		}
 	}
 	// Further bad rows among the same records must be reported, so they count as a difference.
 	if r.sum() == r.earlier.digest && r.rows <= r.earlier.rows {
@@ -233,8 +223,37 @@ func (r *reading) resume() error {
 	if undecoded != nil && (r.version == r.earlier.version || !r.options.skipsBad) {
 		return undecoded
 	}
+	if undecoded != nil { // Windows-1252 was the guess of releases up to 0.7.0
+		if _, err := r.passEarlier("windows-1252"); err != nil || r.sum() == r.earlier.digest {
+			return cmp.Or(err, undecoded)
+		}
+	}
 	r.isReread = r.earlier.records > 0
 	return r.open()
+}
+
+// passEarlier reads as many records from the start as were read earlier. undecoded is the error of
+// the first row that is no text in the encoding.
+func (r *reading) passEarlier(encoding string) (undecoded, err error) {
+	r.encoding = encoding
+	err = r.open()
+	r.encoding = ""
+	if err != nil {
+		return nil, err
+	}
+	for r.records < r.earlier.records || (r.earlier.version == r.version && r.rows < r.earlier.rows) {
+		_, isBad, err := r.next()
+		if err == io.EOF {
+			break
+		}
+		if err != nil && !isBad {
+			return nil, err
+		}
+		if undecoded == nil && errors.Is(err, tabular.ErrEncoding) {
+			undecoded = err
+		}
+	}
+	return undecoded, nil
 }
 
 // readBatch is nextBatch with a context. The store's error for any companion is in r.in.Err too.

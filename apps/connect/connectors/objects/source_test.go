@@ -108,6 +108,12 @@ func TestSourceRepeatsNothingForAnEncoding(t *testing.T) {
 	equal(t, len(got) == 1 && strings.Contains(got[0], "line 2") && strings.Contains(got[0], "file.encoding"), true)
 	b.save("f.txt", "a\nZo\xeb\nb\n")
 	equal(t, b.poll("topic=t", western), `["b"]`)
+
+	b.save("f.txt", "a\nZo\xeb\nb\nc\n")
+	equal(t, b.poll("topic=t", "errors.tolerance=all"), got)
+	equal(t, b.poll("topic=t", western), `["c"]`)
+	b.save("f.txt", "other\n\xff\nd\n")
+	equal(t, b.poll("topic=t", "errors.tolerance=all"), []string{`"other"`, `"d"`, got[0]})
 }
 
 func TestSourceReadsAFileThatIsDroppedAgain(t *testing.T) {

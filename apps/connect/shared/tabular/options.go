@@ -83,6 +83,12 @@ func NewOptions(format Format, t *connect.Task) (Options, error) {
 	return o, nil
 }
 
+// WithEncoding returns options with another value of file.encoding, unless that is empty.
+func (o Options) WithEncoding(name string) Options {
+	o.encoding = cmp.Or(name, o.encoding)
+	return o
+}
+
 // WithLayout returns options that do not guess the separator or the line of the header. Those of
 // the settings take precedence.
 func (o Options) WithLayout(separator byte, headerLine int64) Options {
