@@ -19,6 +19,22 @@ func Invalid(setting, format string, args ...any) error {
 	return &SettingError{setting, fmt.Sprintf(format, args...)}
 }
 
+// StopError is the error of [Stop].
+type StopError struct {
+	From   Partition
+	Offset int64
+	Reason error
+}
+
+func (e *StopError) Error() string { return e.Reason.Error() }
+
+func (e *StopError) Unwrap() error { return e.Reason }
+
+// Stop returns an error for a sink's Put that has taken all its records before r, and none from r
+// on. The task flushes and commits those, and then fails with the reason, such as a [Loss]. It
+// continues at r, whatever errors.tolerance allows.
+func Stop(r *Record, reason error) error { return &StopError{r.From, r.Offset, reason} }
+
 type unavailable struct{ error }
 
 func (u unavailable) Unwrap() error { return u.error }

@@ -111,15 +111,11 @@ func (all *Losses) Accepts(l Loss) bool {
 }
 
 // CheckIgnored is [Losses.Check] for a tombstone that a sink would leave out. That is a loss if the
-// sink has not got the delete event either. A sink with offsets of its own must stop there.
+// sink has not got the delete event either.
 func (all *Losses) CheckIgnored(r *Record) error {
 	if !r.ReplacesDelete {
 		return nil
 	}
-	err := all.Check(Loss{Table: r.From.Topic, Remedy: "let the sink apply tombstones",
+	return all.Check(Loss{Table: r.From.Topic, Remedy: "let the sink apply tombstones",
 		Cause: "compaction has removed a delete event, and the sink leaves out its tombstone"})
-	if err != nil {
-		return fmt.Errorf("offset %d of %s: %w", r.Offset, r.From, err)
-	}
-	return nil
 }

@@ -22,7 +22,7 @@ type Record struct {
 	// Checksum identifies a sink's record as it was read. See [SinkTask.Verify].
 	Checksum uint32
 	// ReplacesDelete marks a sink's tombstone of change capture if compaction has removed the record
-	// before it, which can be its delete event. See [SinkTask.Ignore].
+	// before it, which can be its delete event. See [Losses.CheckIgnored].
 	ReplacesDelete bool
 }
 

@@ -12,7 +12,7 @@ var ErrNoTopic = errors.New("there is no such topic")
 // later opened again at its committed checkpoints. No more records are read while a method waits.
 type Sink interface {
 	// Put takes records, which are in order within each partition. It may keep them, but not the
-	// slice.
+	// slice. It can end the task before one of them with [Stop].
 	Put(ctx context.Context, records []Record) error
 	// Flush makes the records durable. It is called soon after Put, and once a second without one.
 	//
@@ -110,6 +110,8 @@ type NewTopic struct {
 
 // Ignore is for a tombstone that the sink leaves out. If the sink has not got the delete event
 // either, that is a [Loss]. Unless the user accepts it, Commit fails, and the task ends after Put.
+//
+// Deprecated: Call [Losses.CheckIgnored], and pass its error to [Stop].
 func (t *SinkTask) Ignore(r *Record) {
 	if r.ReplacesDelete {
 		t.MissDelete(r)

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -19,13 +20,18 @@ type printer struct {
 	out  io.Writer
 }
 
-func (p *printer) Put(ctx context.Context, records []connect.Record) error {
+func (p *printer) Put(ctx context.Context, records []connect.Record) (err error) {
 	p.reset()
-	for i := range records {
-		if err := p.add(ctx, p.task, &records[i]); err != nil {
-			return err
-		}
+	for i := 0; i < len(records) && err == nil; i++ {
+		err = p.add(ctx, p.task, &records[i])
 	}
+	if _, isStop := errors.AsType[*connect.StopError](err); err != nil && !isStop {
+		return err
+	}
+	return cmp.Or(p.print(ctx), err)
+}
+
+func (p *printer) print(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, time.Minute, errors.New("nothing reads the worker's standard output"))
 	defer cancel()
 	done := make(chan error, 1)

@@ -46,15 +46,17 @@ type lines struct {
 }
 
 func (l *lines) add(ctx context.Context, t *connect.SinkTask, r *connect.Record) error {
-	if err := headerless.Check(&t.Task, r); err != nil {
-		return err
+	if loss := headerless.Check(&t.Task, r); loss != nil {
+		return connect.Stop(r, loss)
 	}
 	start := len(l.buffer)
 	switch value := r.Value.Value.(type) {
 	case string:
 		l.buffer = append(l.buffer, value...)
 	case nil:
-		t.Ignore(r) // the line lacks the key
+		if loss := t.Losses.CheckIgnored(r); loss != nil { // the line lacks the key
+			return connect.Stop(r, loss)
+		}
 		l.buffer = append(l.buffer, "null"...)
 	default:
 		if raw, isBytes := value.([]byte); isBytes && (r.Value.Schema == nil || r.Value.Schema.Name != connect.DecimalName) {

@@ -55,8 +55,7 @@ func (t *target) prepare(ctx context.Context, c *change, later []connect.Record)
 	case err == nil:
 		return true, nil
 	case c.op == opTombstone && (t.shape.keys == nil || followsDelete):
-		t.session.status.noteSkipped(c.record)
-		return false, nil
+		return false, t.session.status.noteSkipped(c.record)
 	case c.op == opTombstone:
 		return false, t.session.skip(c.record, "", err.Error(), "")
 	}

@@ -78,8 +78,7 @@ func (s *session) skipUnrouted(c *change) error {
 		return s.skip(c.record, field, "a tombstone lacks the route field, so its row would stay",
 			"set "+moveSetting+"=true if no two tables share a key, or delete with "+operationSetting)
 	}
-	s.status.noteSkipped(c.record)
-	return nil
+	return s.status.noteSkipped(c.record)
 }
 
 // checkTopics refuses topics that would share a table only because characters are replaced.

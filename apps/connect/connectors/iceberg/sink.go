@@ -115,8 +115,13 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 		r := &records[i]
 		at := s.session.places[r.From]
 		err := s.add(ctx, r, records[i+1:])
-		if s.isBadRecord(err) {
+		_, isMisfit := errors.AsType[misfit](err)
+		_, isLoss := errors.AsType[*connect.LossError](err)
+		switch {
+		case isMisfit && !(isLoss && s.session.options.behavior.stopsAtLosses):
 			err = s.reject(ctx, r, at, err)
+		case isLoss:
+			err = connect.Stop(r, err)
 		}
 		if err != nil {
 			return err
@@ -129,12 +134,6 @@ func (s *sink) Put(ctx context.Context, records []connect.Record) error {
 		}
 	}
 	return nil
-}
-
-func (s *sink) isBadRecord(err error) bool {
-	_, isMisfit := errors.AsType[misfit](err)
-	_, isLoss := errors.AsType[*connect.LossError](err)
-	return isMisfit && !(isLoss && s.session.options.behavior.stopsAtLosses)
 }
 
 func (s *sink) reject(ctx context.Context, r *connect.Record, at *place, reason error) error {
@@ -160,8 +159,7 @@ func (s *sink) add(ctx context.Context, r *connect.Record, later []connect.Recor
 	case err != nil:
 		return err
 	case c.op == opSkip:
-		s.session.status.noteSkipped(r)
-		return nil
+		return s.session.status.noteSkipped(r)
 	case names == nil:
 		return s.session.skipUnrouted(c)
 	}

@@ -82,9 +82,13 @@ func (s *status) describe(t *target) string {
 	return progress.Detail()
 }
 
-func (s *status) noteSkipped(r *connect.Record) {
-	s.skipped++
-	s.task.Ignore(r)
+// noteSkipped counts a record that is left out, unless a delete would be lost with it.
+func (s *status) noteSkipped(r *connect.Record) error {
+	err := s.task.Losses.CheckIgnored(r)
+	if err == nil {
+		s.skipped++
+	}
+	return err
 }
 
 // noteMissing follows the columns for which the latest captured row has no field. The source has

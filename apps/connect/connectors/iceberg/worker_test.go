@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/troupe-broker/troupe/apps/connect/connectors/iceberg/icetest"
+	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
@@ -209,6 +211,20 @@ func testDeadLetters(f *fixture) {
 	if !strings.Contains(headers, "the type long") {
 		f.Errorf("the dead letter has the headers %s", headers)
 	}
+}
+
+func TestTheRecordsBeforeALossAreCommitted(t *testing.T) {
+	c := connecttest.Start(t, Connector())
+	c.Broker.CreateTopic("t", 1)
+	inexact := kgo.StringRecord(`{"v":null}`)
+	inexact.Headers = []kgo.RecordHeader{{Key: cdc.After + "v", Value: []byte("NaN")}}
+	c.Broker.Write("t", kgo.StringRecord(`{"v":1}`), kgo.StringRecord(`{"v":2}`), inexact, kgo.StringRecord(`{"v":4}`))
+	c.Put("sink", "connector.class=IcebergSink", "topics=t", "iceberg.catalog.warehouse="+c.Dir)
+	c.AwaitError("sink", "offset 2 of t/0")
+	c.Await("a lag of two", func() bool {
+		lag := c.Status("sink").Lag
+		return lag != nil && *lag == 2
+	})
 }
 
 // testRestoredBroker gives new records the offsets of those that the table has.

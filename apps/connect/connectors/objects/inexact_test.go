@@ -3,6 +3,7 @@
 package objects
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -59,4 +60,17 @@ func TestAPlaceholderPassesOnlyInAWholeEvent(t *testing.T) {
 	}
 	equal(t, b.stop(records[:1]), nil)
 	equal(t, strings.HasPrefix(b.stop(records[1:]), "orders.body: an unchanged long value"), true)
+}
+
+func TestOnlyAWrittenSettingDropsALoneTombstone(t *testing.T) {
+	b := newBench(t)
+	records := jsonRecords("0", "null", "2")
+	records[1].ReplacesDelete = true
+	equal(t, b.stop(records, "behavior.on.null.values=ignore"), nil)
+	s := b.open("behavior.on.null.values= ")
+	stop, isStop := errors.AsType[*connect.StopError](s.Put(t.Context(), records))
+	equal(t, isStop && stop.Offset == 1, true)
+	must(t, s.Finish(t.Context()))
+	b.flush(s, 1)
+	equal(t, filesIn(b.dir), map[string]string{"partition=0/orders+0+0000000000.json": "0\n"})
 }

@@ -35,7 +35,7 @@ func (s *latestSink) Put(ctx context.Context, records []connect.Record) (err err
 	s.bufferBytes = s.buffer.Bytes()
 	for i := 0; i < len(records) && err == nil; i++ {
 		if loss := s.checkLosses(&s.task.Task, &records[i]); loss != nil {
-			return loss
+			return connect.Stop(&records[i], loss)
 		}
 		if fault := s.add(&records[i]); fault != nil {
 			err = s.task.Reject(ctx, &records[i], fault)

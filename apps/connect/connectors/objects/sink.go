@@ -81,8 +81,14 @@ func (s *sink) put(ctx context.Context, p *partition, r *connect.Record, now tim
 	if err := s.endRepeat(ctx, p, r.Offset); err != nil {
 		return err
 	}
-	if err := s.checkLosses(&s.task.Task, r); err != nil {
-		return err
+	loss := s.checkLosses(&s.task.Task, r)
+	// Only a setting that the user wrote accepts the loss of a tombstone's delete.
+	isIgnored := p.repeat == nil && r.Value.Value == nil && s.onNull == "ignore"
+	if isIgnored && !s.task.Config.Has("behavior.on.null.values") {
+		loss = cmp.Or(loss, s.task.Losses.CheckIgnored(r))
+	}
+	if loss != nil {
+		return connect.Stop(r, loss)
 	}
 	var fault error
 	switch {
@@ -91,11 +97,9 @@ func (s *sink) put(ctx context.Context, p *partition, r *connect.Record, now tim
 	case r.Value.Value != nil || s.onNull == "write":
 		fault = s.add(p, r, now)
 	case s.onNull == "ignore" && s.reportsNull:
-		s.ignore(r)
 		fault = errors.New("it is a tombstone, and report.null.values.to.dlq is true")
 	case s.onNull == "ignore":
 		s.tombstones++
-		s.ignore(r)
 	default:
 		fault = errors.New("it is a tombstone, and behavior.on.null.values is fail")
 	}
@@ -106,13 +110,6 @@ func (s *sink) put(ctx context.Context, p *partition, r *connect.Record, now tim
 		return s.makeRoom(ctx)
 	}
 	return nil
-}
-
-// ignore leaves out a tombstone. Only a setting that the user wrote accepts the loss of its delete.
-func (s *sink) ignore(r *connect.Record) {
-	if !s.task.Config.Has("behavior.on.null.values") {
-		s.task.Ignore(r)
-	}
 }
 
 // add adds a record to an object. An error is the record's fault.

@@ -99,16 +99,11 @@ func (s *sink) put(ctx context.Context, records []connect.Record) error {
 	var batch []item
 	size, countMax, sizeMax := 0, s.body.countMax, int(s.Config.Int("batch.max.bytes"))
 	for i := range records {
-		if loss := headerless.Check(&s.Task, &records[i]); loss != nil {
-			return cmp.Or(s.deliver(ctx, batch), loss)
+		if loss := s.checkLosses(&records[i]); loss != nil {
+			return cmp.Or(s.deliver(ctx, batch), connect.Stop(&records[i], loss))
 		}
 		next, fault := s.newItem(&records[i])
 		if fault == nil && next.record == nil {
-			if !s.Config.Has("behavior.on.null.values") { // a default is no consent to a lost delete
-				if loss := s.Losses.CheckIgnored(&records[i]); loss != nil {
-					return cmp.Or(s.deliver(ctx, batch), loss)
-				}
-			}
 			continue
 		}
 		if fault == nil && s.repeatsDelete(next) {
@@ -133,6 +128,13 @@ func (s *sink) put(ctx context.Context, records []connect.Record) error {
 		size += len(next.value)
 	}
 	return s.deliver(ctx, batch)
+}
+
+func (s *sink) checkLosses(r *connect.Record) error {
+	if r.Value.Value == nil && !s.Config.Has("behavior.on.null.values") { // the default ignores it
+		return s.Losses.CheckIgnored(r)
+	}
+	return headerless.Check(&s.Task, r)
 }
 
 // repeatsDelete notes an item, and reports whether it is the tombstone after a flattened delete.

@@ -4,6 +4,7 @@ package web
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -83,6 +84,7 @@ func (r *receiver) put(t *testing.T, path, records string, settings ...string) e
 	for i, record := range strings.Fields(records) {
 		key, value, hasValue := strings.Cut(record, "=")
 		all = append(all, connect.Record{Topic: "t", Offset: int64(i), Key: connect.String(key), Headers: r.recordHeaders})
+		all[i].ReplacesDelete = key == "lone"
 		if hasValue {
 			all[i].Value = connect.String(value)
 		}
@@ -204,4 +206,15 @@ func TestNoRequestLacksAnExactValue(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	r.expect(t, nil)
+}
+
+func TestOnlyAWrittenSettingDropsALoneTombstone(t *testing.T) {
+	for value, requests := range map[string]int{" ": 1, "ignore": 2} {
+		r := newReceiver(t, accept)
+		err := r.put(t, "/${key}", "a=1 lone b=2", "behavior.on.null.values="+value)
+		_, isStop := errors.AsType[*connect.StopError](err)
+		if isStop != (value == " ") || len(r.received()) != requests {
+			t.Errorf("%q: got %q, and the error %v", value, r.received(), err)
+		}
+	}
 }

@@ -201,6 +201,10 @@ func (k *task) wantLoss(value connect.Data, part string, headers ...connect.Head
 	if _, isLoss := errors.AsType[*connect.LossError](err); !isLoss || !strings.Contains(err.Error(), part) {
 		k.db.Errorf("got %v, want a loss with %q", err, part)
 	}
+	if stop, isStop := errors.AsType[*connect.StopError](err); isStop {
+		k.next = stop.Offset
+		k.db.must(k.flush())
+	}
 	k.Close()
 }
 

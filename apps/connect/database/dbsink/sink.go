@@ -100,8 +100,8 @@ func (s *Sink) Put(ctx context.Context, records []connect.Record) error {
 			if err == nil {
 				err = s.reject(ctx, record, refusal.Reason)
 			}
-		case *connect.LossError: // the task continues at this record
-			err = errors.Join(fmt.Errorf("offset %d of %s: %w", record.Offset, record.From, err), s.commit(ctx))
+		case *connect.LossError:
+			err = connect.Stop(record, err)
 		}
 		if err == nil && (len(s.filling.changes) >= s.options.batchRows || len(s.filling.lines) >= batchBytes) {
 			err = s.send(ctx)

@@ -40,11 +40,10 @@ func (s *sinkRun) checkValues(r *connect.Record, at *place) error {
 }
 
 // missDelete is the function MissDelete of the sink's task. The sink goes on with its batch, so the
-// run commits nothing more, and the next run ends before the tombstone.
+// run commits nothing more.
 func (s *sinkRun) missDelete(r *connect.Record) {
 	if err := s.plan.Losses.CheckIgnored(r); err != nil && s.missedDelete == nil {
-		s.missedDelete = err
-		s.rejected = rejection{r.From, r.Offset, err}
+		s.missedDelete = atOffset(r.From, r.Offset, err)
 	}
 }
 

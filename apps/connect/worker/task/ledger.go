@@ -49,6 +49,25 @@ type place struct {
 	backlog    backlog
 	// isEnded is set if the record at read fails the task.
 	isEnded bool
+	// stop is the place before the first record that the sink has got but not taken, or nil.
+	stop *mark
+}
+
+// mark is the Next and the Checksum of a checkpoint.
+type mark struct {
+	next     int64
+	checksum uint32
+}
+
+// mark returns the place after all records that were read, unless the sink has stopped earlier.
+func (at *place) mark() mark {
+	if at.stop != nil {
+		return *at.stop
+	}
+	if last := at.progress.Last; last.Offset+1 == at.read {
+		return mark{at.read, last.Checksum}
+	}
+	return mark{next: at.read}
 }
 
 // openLedger finds where each partition continues, and commits that if it is new. A sink thus sees
@@ -130,15 +149,13 @@ func (l *ledger) addPlace(p connect.Partition, log state.Log, v state.Verdict) e
 	return nil
 }
 
-// checkpoints returns the places after all records that were read.
+// checkpoints returns the marks of all places.
 func (l *ledger) checkpoints() connect.Checkpoints {
 	all := make(connect.Checkpoints, len(l.places))
 	for p, at := range l.places {
-		c := connect.Checkpoint{Next: at.read, State: string(at.progress.State), Lineage: at.progress.Lineage}
-		if last := at.progress.Last; last.Offset+1 == at.read {
-			c.Checksum = last.Checksum
-		}
-		all[p] = c
+		m := at.mark()
+		all[p] = connect.Checkpoint{Next: m.next, Checksum: m.checksum, State: string(at.progress.State),
+			Lineage: at.progress.Lineage}
 	}
 	return all
 }

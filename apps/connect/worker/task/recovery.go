@@ -91,7 +91,8 @@ func (u *run) recoverAfter(wait time.Duration) { time.AfterFunc(wait, func() { u
 // notePassing is called while the sink has flushed all that was read. It may hold those records
 // back for long, so a time without failure must do in place of their commit.
 func (s *sinkRun) notePassing() {
-	if !s.hasPassed && s.earlier.isPassed(s.places, func(at *place) int64 { return at.read }) {
+	if !s.hasPassed && s.ending == nil &&
+		s.earlier.isPassed(s.places, func(at *place) int64 { return at.read }) {
 		s.hasPassed = true
 		s.recoverAfter(s.earlier.quietTime())
 	}

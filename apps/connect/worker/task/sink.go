@@ -53,6 +53,8 @@ type sinkRun struct {
 	retentionsLoaded time.Time
 
 	records []connect.Record
+	// marks has the place of its partition before each of the records.
+	marks []mark
 	// originals has the records since the last flush. It is nil without dead letters.
 	originals map[connect.Partition][]*kgo.Record
 	// unflushed counts the records that were put since the last flush, and unflushedBytes all that
@@ -245,7 +247,30 @@ func (s *sinkRun) put(reading context.Context, fetches kgo.Fetches) error {
 	s.unflushed += len(s.records)
 	defer s.watch.beginCall()()
 	err := s.sink.Put(s.work, s.records)
+	if stop, isStop := errors.AsType[*connect.StopError](err); isStop {
+		err = s.stopAt(stop)
+	}
 	return cmp.Or(s.missedDelete, err)
+}
+
+// stopAt ends the run in order before a record of the last Put, and takes back those from there on.
+func (s *sinkRun) stopAt(stop *connect.StopError) error {
+	s.ending = atOffset(stop.From, stop.Offset, stop.Reason)
+	for i, r := range slices.Backward(s.records) {
+		s.places[r.From].stop = &s.marks[i]
+		s.unflushed--
+		if r.From == stop.From && r.Offset == stop.Offset {
+			return nil
+		}
+	}
+	return s.ending
+}
+
+func atOffset(p connect.Partition, offset int64, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("offset %d of %s: %w", offset, p, err)
 }
 
 // decode adds the records of a partition to those for the sink, or to their merge.
@@ -326,6 +351,7 @@ func (s *sinkRun) decodeRecord(in *kgo.Record, checksum uint32, at *place) error
 	if s.tracer != nil {
 		s.spans.begin(s.tracer, in)
 	}
+	s.marks = append(s.marks[:len(s.records)], at.mark())
 	s.records = append(s.records, connect.Record{})
 	r := &s.records[len(s.records)-1]
 	r.ReplacesDelete = in.Value == nil && in.Offset > at.read && cdc.IsCaptured(headersOf(in))
@@ -341,7 +367,7 @@ func (s *sinkRun) decodeRecord(in *kgo.Record, checksum uint32, at *place) error
 	}
 	s.records = s.records[:len(s.records)-1]
 	if failure == nil {
-		return s.plan.Losses.CheckIgnored(r)
+		return atOffset(r.From, r.Offset, s.plan.Losses.CheckIgnored(r))
 	}
 	hasLetter := in.Offset < at.progress.Read && s.plan.Config.Text("errors.tolerance") == "all"
 	if hasLetter && !failure.StopsTask() && s.work.Err() == nil {
