@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/deprecated"
+
 	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 	"github.com/troupe-broker/troupe/tests/servers"
@@ -110,4 +113,29 @@ wide string {...}
 		`{"price":-1.50,"any":"1.5","day":2,"time":5,"at":7,"local":8,"zoned":9,"raw":"","real":0.5,` +
 			`"lists":{"a":[{"y":-1,"x":"é"},null,{"y":-1,"x":"é"}],"b":[],"c":null}}`,
 		`{"price":null,"any":null,"day":null,"time":null,"at":null,"local":null,"zoned":null,"raw":null,"real":null,"lists":null}`})
+}
+
+func TestSourceStopsBeforeTheNanosecondsOfAnInt96(t *testing.T) {
+	b := newBench(t)
+	type row struct {
+		At deprecated.Int96 `parquet:"at"`
+	}
+	var rows []row
+	save := func(nanos ...uint32) {
+		for _, n := range nanos {
+			rows = append(rows, row{deprecated.Int96{n, 0, 2440588}})
+		}
+		var file strings.Builder
+		must(t, parquet.Write(&file, rows))
+		b.save("f.parquet", file.String())
+	}
+	save(1000, 2001, 3000)
+	got := b.poll("topic=t", "errors.tolerance=all")
+	equal(t, len(b.polled), 1)
+	equal(t, got[1:], "[f.parquet: t.at: an INT96 timestamp would lose its nanoseconds; "+
+		"write the file with TIMESTAMP(NANOS) instead, or accept the loss with accept.loss=t.at]")
+	equal(t, len(b.poll("topic=t", "accept.loss=t.at")), 2)
+	save(4000) // the known rows need no consent
+	equal(t, len(b.poll("topic=t")), 1)
+	equal(t, len(b.polled), 4)
 }

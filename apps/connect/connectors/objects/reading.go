@@ -37,6 +37,7 @@ type rowReader interface {
 type reading struct {
 	progress
 	options *sourceOptions
+	losses  *connect.Losses
 	in      store.Reader
 	earlier progress
 	// record has all of the present row but its value.
@@ -256,6 +257,14 @@ func (r *reading) passEarlier(encoding string) (undecoded, err error) {
 	return undecoded, nil
 }
 
+// checkCut is for a new row. A field of nanoseconds would change the unit in all records of the
+// column, and could not hold the years 1 and 9999.
+func (r *reading) checkCut(column string) error {
+	return r.losses.Check(connect.Loss{Table: r.record.Topic, Column: column,
+		Cause:  "an INT96 timestamp would lose its nanoseconds",
+		Remedy: "write the file with TIMESTAMP(NANOS) instead"})
+}
+
 // readBatch is nextBatch with a context. The store's error for any companion is in r.in.Err too.
 func (r *reading) readBatch(ctx context.Context) (connect.Batch, error) {
 	r.in.Context = ctx
@@ -280,6 +289,9 @@ func (r *reading) nextBatch() (b connect.Batch, err error) {
 			r.born = r.in.Object.Born
 			r.digest = cmp.Or(r.digest, "0")
 			return b, err
+		}
+		if file, isParquet := r.reader.(*columnar.Reader); isParquet {
+			file.CheckCut = r.checkCut
 		}
 	}
 	for size := 0; err == nil && size < bytesMax && len(b.Records)+len(b.Skipped) < rowsMax; {

@@ -32,6 +32,8 @@ type source struct {
 	skipped int
 	// strays counts the objects of the last listing whose names give no place.
 	strays int
+	// loss fails the next Poll, after the records before it.
+	loss error
 }
 
 func (v service) openSource(_ context.Context, t *connect.SourceTask) (connect.Source, error) {
@@ -71,6 +73,8 @@ func (s *source) closeCurrent() {
 func (s *source) Poll(ctx context.Context) (b connect.Batch, err error) {
 	for err == nil && len(b.Offsets) == 0 {
 		switch {
+		case s.loss != nil:
+			err = s.loss
 		case s.current != nil:
 			b, err = s.read(ctx)
 		case len(s.waiting) > 0:
@@ -86,7 +90,7 @@ func (s *source) Poll(ctx context.Context) (b connect.Batch, err error) {
 
 func (s *source) newReading(o listed) *reading {
 	r := &reading{options: &s.sourceOptions, in: store.Reader{Store: s.store, Object: o.Object}, earlier: s.known[o.Key], part: o.part,
-		record: connect.Record{Topic: o.topic, Partition: o.partition}}
+		record: connect.Record{Topic: o.topic, Partition: o.partition}, losses: s.task.Losses}
 	if s.hasNameKeys {
 		r.record.Key.Value = []byte(o.Key)
 	}
@@ -104,6 +108,7 @@ func (s *source) read(ctx context.Context) (connect.Batch, error) {
 		s.closeCurrent()
 	}
 	_, isDoubt := errors.AsType[*tabular.LayoutError](err)
+	_, isLoss := errors.AsType[*connect.LossError](err)
 	switch {
 	case errors.Is(r.in.Err, store.ErrChanged):
 		s.task.Log.Warn("an object was replaced or deleted before it was read to its end", "key", key)
@@ -112,8 +117,10 @@ func (s *source) read(ctx context.Context) (connect.Batch, error) {
 		return connect.Batch{}, fmt.Errorf("reading %s: %w", text.Escape(key), r.in.Err)
 	case ctx.Err() != nil:
 		return connect.Batch{}, ctx.Err()
-	case isDoubt:
+	case isDoubt, isLoss && len(b.Records) == 0:
 		return connect.Batch{}, err
+	case isLoss:
+		s.loss = err
 	case err != nil && err != io.EOF:
 		b.Skipped = append(b.Skipped, err)
 		r.fault = text.Clip(err.Error(), 300)
@@ -127,7 +134,7 @@ func (s *source) read(ctx context.Context) (connect.Batch, error) {
 		r.isContinued = false
 		s.task.Log.Info("a changed object begins with known records, which are not read again", "key", key, "records", r.earlier.records)
 	}
-	r.isDone = err != nil
+	r.isDone = err != nil && !isLoss
 	r.listing = s.listings
 	s.known[key] = r.progress
 	b.Offsets = []connect.Offset{r.offset(key)}

@@ -114,9 +114,11 @@ func unscaledValue(v parquet.Value) any {
 // int96Micros reads Spark's timestamp: the nanoseconds of a Julian day.
 func int96Micros(v parquet.Value) any {
 	const julian1970, microsPerDay = 2440588, 86_400_000_000
-	parts := v.Int96()
-	return (int64(parts[2])-julian1970)*microsPerDay + (int64(parts[1])<<32|int64(parts[0]))/1000
+	return (int64(v.Int96()[2])-julian1970)*microsPerDay + int96Nanos(v)/1000
 }
+
+// int96Nanos returns the time of day.
+func int96Nanos(v parquet.Value) int64 { return v.Int96().Int64() }
 
 // float16Value reads a sign, 5 bits of exponent and 10 of fraction.
 func float16Value(v parquet.Value) any {

@@ -102,6 +102,9 @@ func (r *Reader) content(s *source) any {
 	case s.value != nil:
 		v := r.leaves[s.first][0]
 		r.leaves[s.first] = r.leaves[s.first][1:]
+		if v.Kind() == parquet.Int96 && r.CheckCut != nil && r.refusal == nil && int96Nanos(v)%1000 != 0 {
+			r.refusal = r.CheckCut(s.Path()[0])
+		}
 		return s.value(v)
 	case s.isWrapper:
 		return r.field(s.children[0])

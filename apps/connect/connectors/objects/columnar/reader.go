@@ -14,6 +14,10 @@ import (
 
 // Reader reads the rows of a file as structs.
 type Reader struct {
+	// CheckCut, unless it is nil, gets each column in which a row loses the nanoseconds of an INT96.
+	// Next returns its error.
+	CheckCut func(column string) error
+
 	in   *overlay
 	file *parquet.File
 	top  *source
@@ -25,6 +29,8 @@ type Reader struct {
 	row  []parquet.Row
 	// leaves has the unread values of the row, by column.
 	leaves [][]parquet.Value
+	// refusal is the first error of CheckCut.
+	refusal error
 }
 
 // guard turns a panic into an error. A damaged file can cause one at many places.
@@ -117,5 +123,6 @@ func (r *Reader) Next() (d connect.Data, err error) {
 		r.leaves[column] = values
 		return true
 	})
-	return connect.Data{Schema: r.top.schema, Value: r.content(r.top)}, nil
+	d = connect.Data{Schema: r.top.schema, Value: r.content(r.top)}
+	return d, r.refusal
 }
