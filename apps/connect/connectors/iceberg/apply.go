@@ -170,7 +170,7 @@ func (t *target) checkPartial(c *change) error {
 			continue
 		}
 		if !c.event.IsSuperseded() {
-			if err := (cdc.Inexact{}).NoteUnchanged(&t.session.task.Task, c.record, f.Name); err != nil {
+			if err := cdc.CheckUnchanged(&t.session.task.Task, c.record, f.Name); err != nil {
 				return err
 			}
 		}

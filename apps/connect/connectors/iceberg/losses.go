@@ -37,7 +37,7 @@ func (t *target) checkRow(c *change) error {
 	if c.event.IsEnvelope && !c.event.IsEvent { // the table is a history of events
 		return headerless.Check(task, c.record)
 	}
-	return cdc.Inexact{}.NoteExcept(task, c.record, func(column string) bool {
+	return cdc.CheckColumns(task, c.record, func(column string) bool {
 		f := sh.findField(c, column)
 		if f == nil {
 			return false
@@ -57,7 +57,7 @@ func (t *target) checkExactKey(c *change) (err error) {
 	}
 	for _, change := range builder.Changes() {
 		if change.CanMerge && err == nil {
-			err = cdc.Inexact{}.NoteKey(task, c.record, change.Column, change.Cause)
+			err = cdc.CheckKey(task, c.record, change.Column, change.Cause)
 		}
 	}
 	c.event.EachExact(image, func(column string, exact []byte) {
@@ -70,7 +70,7 @@ func (t *target) checkExactKey(c *change) (err error) {
 		if !has {
 			field, _ = c.record.Key.Field(column)
 		}
-		err = cdc.Inexact{}.NoteKeyField(task, c.record, name, field, exact)
+		err = cdc.CheckKeyField(task, c.record, name, field, exact)
 	})
 	return err
 }

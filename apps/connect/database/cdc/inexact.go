@@ -9,17 +9,12 @@ import (
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
-// Inexact asks [connect.Losses] before a sink writes a column without its exact value. After an
-// error of any method, the sink must neither write the record nor move its offset past it.
-type Inexact struct{}
+// The checks in this file ask [connect.Losses] before a sink writes a column without its exact
+// value. After an error, the sink must neither write the record nor move its offset past it.
 
-// Note checks all columns of a record, for a sink that writes no headers.
-func (x Inexact) Note(t *connect.Task, r *connect.Record) error {
-	return x.NoteExcept(t, r, func(string) bool { return false })
-}
-
-// NoteExcept is [Inexact.Note] for a sink that has the exact values of some columns.
-func (x Inexact) NoteExcept(t *connect.Task, r *connect.Record, isKept func(column string) bool) error {
+// CheckColumns checks all columns of a record, for a sink that writes no headers. isKept reports
+// whether the sink has the exact value of a column anyway.
+func CheckColumns(t *connect.Task, r *connect.Record, isKept func(column string) bool) error {
 	if r.Value.Value == nil || len(r.Headers) == 0 {
 		return nil
 	}
@@ -29,7 +24,7 @@ func (x Inexact) NoteExcept(t *connect.Task, r *connect.Record, isKept func(colu
 		if !ok || prefix == unitHeader || isKept(column) {
 			continue
 		}
-		if err := x.noteHeader(t, r, &c, prefix, column, h.Value); err != nil {
+		if err := checkHeader(t, r, &c, prefix, column, h.Value); err != nil {
 			return err
 		}
 	}
@@ -40,14 +35,14 @@ func (x Inexact) NoteExcept(t *connect.Task, r *connect.Record, isKept func(colu
 		if isKept(column) {
 			continue
 		}
-		if err := x.NoteUnchanged(t, r, column); err != nil {
+		if err := CheckUnchanged(t, r, column); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (x Inexact) noteHeader(t *connect.Task, r *connect.Record, c *Change, prefix, column string, exact []byte) error {
+func checkHeader(t *connect.Task, r *connect.Record, c *Change, prefix, column string, exact []byte) error {
 	row := c.Row
 	if prefix == Before && c.hasRows && c.Before.Value != nil {
 		row = c.Before
@@ -56,22 +51,22 @@ func (x Inexact) noteHeader(t *connect.Task, r *connect.Record, c *Change, prefi
 	case !has && fieldNames(r.Value) != nil: // the column is not written
 		return nil
 	case prefix == unchangedHeader:
-		return x.NoteUnchanged(t, r, column)
+		return CheckUnchanged(t, r, column)
 	case has:
-		return x.NoteField(t, r, column, field, exact)
+		return CheckField(t, r, column, field, exact)
 	}
 	return t.Losses.Check(connect.Loss{Table: r.From.Topic, Column: column, Cause: approximated, Remedy: leaveOut})
 }
 
-// NoteUnchanged checks a column that is written without its unchanged long value.
-func (Inexact) NoteUnchanged(t *connect.Task, r *connect.Record, column string) error {
+// CheckUnchanged checks a column that is written without its unchanged long value.
+func CheckUnchanged(t *connect.Task, r *connect.Record, column string) error {
 	return t.Losses.Check(connect.Loss{Table: r.From.Topic, Column: column,
 		Cause:  "an unchanged long value is a placeholder",
 		Remedy: "give the source's table REPLICA IDENTITY FULL for later changes"})
 }
 
-// NoteField checks a column that is written with its field instead of the source's exact text.
-func (Inexact) NoteField(t *connect.Task, r *connect.Record, column string, field connect.Data, exact []byte) error {
+// CheckField checks a column that is written with its field instead of the source's exact text.
+func CheckField(t *connect.Task, r *connect.Record, column string, field connect.Data, exact []byte) error {
 	if isSameValue(field, exact) {
 		return nil
 	}
@@ -79,18 +74,18 @@ func (Inexact) NoteField(t *connect.Task, r *connect.Record, column string, fiel
 		Cause: inexactCause(string(exact), field.Value), Remedy: leaveOut})
 }
 
-// NoteKeyField is [Inexact.NoteKey] for a field that stands in for the source's exact text.
-func (x Inexact) NoteKeyField(t *connect.Task, r *connect.Record, column string, field connect.Data,
+// CheckKeyField is [CheckKey] for a field that stands in for the source's exact text.
+func CheckKeyField(t *connect.Task, r *connect.Record, column string, field connect.Data,
 	exact []byte) error {
 	if isSameValue(field, exact) || IsUnsigned(field, exact) {
 		return nil
 	}
-	return x.NoteKey(t, r, column, inexactCause(string(exact), field.Value))
+	return CheckKey(t, r, column, inexactCause(string(exact), field.Value))
 }
 
-// NoteKey checks a column by which rows are replaced or deleted, if another key could be stored as
+// CheckKey checks a column by which rows are replaced or deleted, if another key could be stored as
 // the same value. Another stored form is no remedy, since it would miss the earlier rows.
-func (Inexact) NoteKey(t *connect.Task, r *connect.Record, column, cause string) error {
+func CheckKey(t *connect.Task, r *connect.Record, column, cause string) error {
 	return t.Losses.Check(connect.Loss{Table: r.From.Topic, Column: column,
 		Cause:  "rows with different keys could replace each other, since " + cause,
 		Remedy: "copy the table again with another key or type"})

@@ -30,7 +30,7 @@ func TestInexactStopsUnlessAccepted(t *testing.T) {
 			config, _ := connect.NewConfig([]connect.Setting{{Name: connect.AcceptLossSetting}},
 				map[string]string{connect.AcceptLossSetting: accepted})
 			losses, _ := connect.NewLosses(config)
-			err := Inexact{}.Note(&connect.Task{Losses: losses}, r)
+			err := CheckColumns(&connect.Task{Losses: losses}, r, func(string) bool { return false })
 			if (err == nil) != (cause == "") || (err != nil && !strings.Contains(fmt.Sprint(err), "t.v: "+cause)) {
 				t.Errorf("%v with accept.loss=%s: got %v", c, accepted, err)
 			}

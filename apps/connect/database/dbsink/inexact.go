@@ -80,10 +80,10 @@ func (s *Sink) checkLosses(record *connect.Record, r *Row) error {
 			err = s.checkLoss(record, f.Name, *f.keyLoss)
 		}
 		if err == nil && isKey && f.IsApproximate {
-			err = cdc.Inexact{}.NoteKeyField(&s.task.Task, record, f.Name, f.Data, f.Exact)
+			err = cdc.CheckKeyField(&s.task.Task, record, f.Name, f.Data, f.Exact)
 		}
 		if err == nil && f.IsApproximate {
-			err = cdc.Inexact{}.NoteField(&s.task.Task, record, f.Name, f.Data, f.Exact)
+			err = cdc.CheckField(&s.task.Task, record, f.Name, f.Data, f.Exact)
 		}
 		if err == nil && f.loss != nil {
 			err = s.checkLoss(record, f.Name, *f.loss)

@@ -40,7 +40,7 @@ func (s *Sink) markInserted(record *connect.Record, sh *Shape, r *Row) error {
 		if !f.isUnchanged {
 			continue
 		}
-		if err := (cdc.Inexact{}).NoteUnchanged(&s.task.Task, record, f.Name); err != nil {
+		if err := cdc.CheckUnchanged(&s.task.Task, record, f.Name); err != nil {
 			return err
 		}
 		f.Value = nil
