@@ -66,6 +66,8 @@ type Losses struct {
 
 	mu       sync.Mutex
 	reported map[Loss]bool
+	// matched maps a table and a column to whether accept.loss has a pattern for them.
+	matched map[[2]string]bool
 }
 
 // NewLosses reads the consent in a connector's settings. Its error is one of [Invalid].
@@ -74,24 +76,18 @@ func NewLosses(c Config) (*Losses, error) {
 	if err != nil {
 		return nil, Invalid(AcceptLossSetting, "%v", err)
 	}
-	return &Losses{config: c, accepted: accepted, reported: map[Loss]bool{}}, nil
+	return &Losses{config: c, accepted: accepted, reported: map[Loss]bool{}, matched: map[[2]string]bool{}}, nil
 }
 
 // Check returns nil if the user has accepted a loss, which is then reported. Otherwise it returns a
 // *LossError, and the caller must neither write the value nor move its offset past it.
 func (all *Losses) Check(l Loss) error {
-	if all == nil {
+	if !all.Accepts(l) {
 		return &LossError{l}
 	}
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if all.reported[l] {
-		return nil
-	}
-	if !all.Accepts(l) {
-		return &LossError{l}
-	}
-	if len(all.reported) < reportedLossesMax && all.Report != nil {
+	if !all.reported[l] && len(all.reported) < reportedLossesMax && all.Report != nil {
 		all.reported[l] = true
 		all.Report(l)
 	}
@@ -107,7 +103,17 @@ func (all *Losses) Accepts(l Loss) bool {
 	if c := all.config; c.Has(name) && c.Text(name) == value {
 		return true
 	}
-	return all.accepted.Match(l.Table) || all.accepted.Match(l.Name())
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	matches, isKnown := all.matched[[2]string{l.Table, l.Column}]
+	if isKnown {
+		return matches
+	}
+	matches = all.accepted.Match(l.Table) || all.accepted.Match(l.Name())
+	if len(all.matched) < reportedLossesMax {
+		all.matched[[2]string{l.Table, strings.Clone(l.Column)}] = matches // a name can be part of a record
+	}
+	return matches
 }
 
 // CheckIgnored is [Losses.Check] for a tombstone that a sink would leave out. That is a loss if the
