@@ -32,6 +32,8 @@ func TestAValueThatOnlyAHeaderHasStopsTheTask(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
+	equal(t, strings.Contains(b.as(confluentSink()).stop(records), "set store.kafka.headers=true"), true)
+	equal(t, strings.Contains(b.as(aivenSink()).stop(records, "format.output.type=jsonl"), "store.kafka"), false)
 	equal(t, len(b.run(records, "accept.loss=orders.n,orders.a")), 1)
 	equal(t, len(b.as(confluentSink()).run(records, "store.kafka.headers=true")), 2)
 }

@@ -30,7 +30,12 @@ func (o *sinkOptions) checkLosses(t *connect.Task, r *connect.Record) error {
 	if hasHeaders {
 		return nil
 	}
-	return headerless.Check(t, r)
+	err := headerless.Check(t, r)
+	// Aiven's classes lack the setting.
+	if loss, isLoss := err.(*connect.LossError); isLoss && t.Config.Text("store.kafka.headers") == "false" {
+		loss.Remedy = "set store.kafka.headers=true, or " + loss.Remedy
+	}
+	return err
 }
 
 // checkAvroNumbers checks a value without a schema, whose numbers Avro stores as longs and doubles.
