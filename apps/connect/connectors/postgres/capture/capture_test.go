@@ -44,7 +44,7 @@ func TestCapture(t *testing.T) {
 		"altered": testAlteredColumns, "reread": testInterruptedReread, "partial": testAlteredFirstSnapshot,
 		"republished": testAlteredPublication, "routes": testRoutes, "rekeyed": testReplacedKey, "excluded": testExcludedColumn,
 		"null_key": testNullInAKey, "compacted_gap": testGapInACompactedTopic,
-		"partition_defaults": testDefaultInPartitions,
+		"partition_defaults": testDefaultInPartitions, "vacuumed": testVacuumedPartition,
 		"unlogged": testUnloggedPartition, "attached": testAttachedPartition,
 		"labels": testRenamedLabel, "spellings": testKeySpellings,
 		"inherited": testExcludedInPartitions, "sticky": testExcludedAfterRenames, "doubles": testDoubleKeys, "locks": testSnapshotUnlocks,

@@ -130,7 +130,7 @@ func (c *comparison) noteEarlyInsert(ctx context.Context, r *stream, m *change) 
 			return context.Cause(ctx)
 		}
 	}
-	if isEarly && (horizon{e.Next, e.Running}).has(r.transaction.id) {
+	if isEarly && (horizon{next: e.Next, running: e.Running}).has(r.transaction.id) {
 		row := m.after // a widened row is a copy, and gets its generated values before the comparison
 		if t.unsent == nil {
 			row = slices.Clone(row)

@@ -22,6 +22,18 @@ type known struct {
 	Files []uint32 `json:"files,omitempty"`
 	// Links is a hash of how they were attached; 0 if that is unknown.
 	Links uint32 `json:"links,omitempty"`
+	// Since is the oldest transaction that was running before Files were listed; 0 if that is
+	// unknown. It moves with each listing, which alone is no reason to store an offset.
+	Since uint32 `json:"since,omitempty"`
+}
+
+// know returns what the offset keeps of a table in a listing.
+func (l *listing) know(t *listed) known {
+	k := known{Name: t.String(), Key: t.fullKey(), IsDeferred: t.isDeferred(), Files: t.files, Links: t.links}
+	if t.files != nil {
+		k.Since = l.horizon.oldest
+	}
+	return k
 }
 
 func (k known) equal(other known) bool {
@@ -50,9 +62,11 @@ func (s *tableState) remember() bool {
 			s.noteStale(t.String(), unsentCause)
 		}
 		if isKnown && s.hasRows(oid) {
-			s.compareParts(old, t, l.recall.attached)
+			s.compareParts(old, t, l.recall)
 		}
-		all[oid] = known{cmp.Or(old.Name, t.String()), t.fullKey(), t.isDeferred(), t.files, t.links}
+		next := l.know(t)
+		next.Name = cmp.Or(old.Name, next.Name)
+		all[oid] = next
 	}
 	isSame := maps.EqualFunc(all, s.at.Known, known.equal) && maps.Equal(l.recall.excluded, s.at.Excluded)
 	s.at.Excluded = l.recall.excluded

@@ -36,6 +36,9 @@ func (d *database) list(ctx context.Context, p *publication, k *keeper, r recall
 		l.unprotected = k.describeUnprotected(l)
 		l.recall.attached, err = d.measureAttached(ctx, l.captured, r.attached)
 	}
+	if err == nil && k != nil {
+		l.recall.writers, err = d.readWriters(ctx, l.captured, r)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -117,6 +117,8 @@ type recall struct {
 	// attached has the files of attached partitions, and whether each was empty when it was first
 	// seen.
 	attached map[uint32]bool
+	// writers maps the file of each partition to the transaction of an old row in it, or to 0.
+	writers map[uint32]uint32
 }
 
 // recall returns what the position knows for the first listing of a task.
@@ -125,8 +127,12 @@ func (s *tableState) recall() recall {
 	if s.at.ReadUpTo != nil {
 		r.begun = append(r.begun, s.at.ReadUpTo.Table)
 	}
+	r.writers = map[uint32]uint32{}
 	for _, k := range s.at.Known {
 		r.names[k.Name] = true
+		for _, file := range k.Files {
+			r.writers[file] = 0
+		}
 	}
 	for _, f := range s.at.Former {
 		r.names[f.Name] = true

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/troupe-broker/troupe/apps/connect/connectors/postgres"
 	core "github.com/troupe-broker/troupe/apps/connect/database/capture"
 )
 
@@ -56,11 +57,51 @@ func (d *database) measureAttached(ctx context.Context, tables map[uint32]*liste
 	return next, nil
 }
 
+// readWriters returns [recall.writers] for some tables. It reads only the files that have replaced
+// others. A partition that cannot be read has no old row.
+func (d *database) readWriters(ctx context.Context, tables map[uint32]*listed, r recall) (map[uint32]uint32, error) {
+	next := map[uint32]uint32{}
+	for _, t := range tables {
+		for _, p := range t.parts {
+			writer, isKnown := r.writers[p.File]
+			if !isKnown && p.File != p.OID && slices.Contains(r.begun, t.OID) {
+				err := d.exec(ctx, "BEGIN; SET LOCAL lock_timeout = '2s'")
+				if err == nil {
+					err = d.each(ctx, "SELECT w::text::int8 FROM (SELECT xmin AS w FROM "+p.from()+
+						" LIMIT 10000) sample ORDER BY age(w) DESC LIMIT 1", nil, []any{&writer}, func() {})
+				}
+				if err == nil || postgres.SQLState(err) != "" {
+					err = d.exec(ctx, "ROLLBACK")
+				}
+				if err != nil {
+					return nil, err
+				}
+			}
+			next[p.File] = writer
+		}
+	}
+	return next, nil
+}
+
+// keepsRows reports whether a table has the same partitions, and each new file has a row from the
+// time of the old one. VACUUM FULL and CLUSTER keep the transactions of rows. TRUNCATE, SET LOGGED
+// and other rewrites leave none that is older than themselves.
+func (k known) keepsRows(t *listed, writers map[uint32]uint32) bool {
+	isRefilled := func(file uint32) bool {
+		_, isKnown := slices.BinarySearch(k.Files, file)
+		return !isKnown && (k.Since == 0 || writers[file] == 0 || int32(writers[file]-k.Since) >= 0)
+	}
+	return k.Links == t.links && len(k.Files) == len(t.files) && !slices.ContainsFunc(t.files, isRefilled)
+}
+
 // compareParts judges the rows that partitions have taken away or brought without events.
 //
 // A table's first file has its OID. So a partition with another one was rewritten, as by SET LOGGED
 // or TRUNCATE, which the catalog does not tell apart.
-func (s *tableState) compareParts(old known, t *listed, wasEmpty map[uint32]bool) {
+func (s *tableState) compareParts(old known, t *listed, r recall) {
+	if old.keepsRows(t, r.writers) {
+		return
+	}
 	var changes []core.Change
 	isGone := slices.ContainsFunc(old.Files, func(file uint32) bool {
 		_, exists := slices.BinarySearch(t.files, file)
@@ -68,7 +109,7 @@ func (s *tableState) compareParts(old known, t *listed, wasEmpty map[uint32]bool
 	})
 	for _, p := range t.parts {
 		switch _, isKnown := slices.BinarySearch(old.Files, p.File); {
-		case isKnown, wasEmpty[p.File]:
+		case isKnown, r.attached[p.File]:
 		case p.IsAttached && old.Links != t.links:
 			changes = append(changes, core.RowsAdded.Because("a table was attached as a partition"))
 		case p.File != p.OID:

@@ -40,6 +40,39 @@ func testAttachedPartition(r *rig) {
 	r.expectOnly()
 }
 
+// testVacuumedPartition has rewrites that keep the rows, alone and beside others that do not.
+func testVacuumedPartition(r *rig) {
+	migrations := map[string]string{
+		"kept":     "CLUSTER #2 USING #2_pkey",
+		"emptied":  "TRUNCATE #2; INSERT INTO # VALUES (3)",
+		"loaded":   "ALTER TABLE #2 SET UNLOGGED; INSERT INTO # VALUES (3); ALTER TABLE #2 SET LOGGED",
+		"returned": "ALTER TABLE # DETACH PARTITION #2; DELETE FROM #2; ALTER TABLE # ATTACH PARTITION #2 DEFAULT",
+	}
+	for table := range migrations {
+		r.exec(strings.ReplaceAll(`CREATE TABLE # (id int PRIMARY KEY) PARTITION BY LIST (id);
+			CREATE TABLE #1 PARTITION OF # FOR VALUES IN (1); CREATE TABLE #2 PARTITION OF # DEFAULT;
+			INSERT INTO # VALUES (1), (2)`, "#", table))
+	}
+	filled := r.value("txid_current()")
+	r.start("publish.via.partition.root=true")
+	r.await("older transactions", func() bool {
+		return r.value("txid_snapshot_xmin(txid_current_snapshot()) > "+filled) == "true"
+	})
+	r.drain()
+	r.start()
+	r.drain()
+	r.stop()
+	for table, migration := range migrations {
+		r.exec(strings.ReplaceAll(migration, "#", table), "VACUUM FULL "+table+"1")
+	}
+	r.start()
+	r.drain()
+	for table := range migrations {
+		isRead := strings.Contains(fmt.Sprint(r.detail("altered columns")), "public."+table+" ")
+		r.equal(fmt.Sprint(table, isRead), fmt.Sprint(table, table != "kept"))
+	}
+}
+
 func testPartitionIdentities(r *rig) {
 	for _, name := range []string{"custom", "part", "root", "sound"} {
 		r.exec(fmt.Sprintf(`CREATE TABLE %[1]s (id int, k int, u int NOT NULL, PRIMARY KEY (id, k)) PARTITION BY LIST (k);

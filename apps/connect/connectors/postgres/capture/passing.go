@@ -17,13 +17,15 @@ import (
 
 // horizon has the transactions that had ended when a listing began.
 type horizon struct {
-	next    uint32
-	running []uint32
+	// oldest is the first that had not, and next the first that had not begun.
+	oldest, next uint32
+	running      []uint32
 }
 
 func (d *database) readHorizon(ctx context.Context) (h horizon, err error) {
-	err = d.scan(ctx, `SELECT txid_snapshot_xmax(s) % 4294967296, ARRAY(SELECT txid_snapshot_xip(s) % 4294967296)
-		FROM txid_current_snapshot() s`, nil, &h.next, &h.running)
+	err = d.scan(ctx, `SELECT txid_snapshot_xmin(s) % 4294967296, txid_snapshot_xmax(s) % 4294967296,
+			ARRAY(SELECT txid_snapshot_xip(s) % 4294967296)
+		FROM txid_current_snapshot() s`, nil, &h.oldest, &h.next, &h.running)
 	return h, err
 }
 

@@ -22,7 +22,7 @@ func (s *tableState) takeNames(l *listing) {
 			s.moveTopic(t)
 		}
 		if !s.hasRows(oid) {
-			s.at.Known[oid] = known{t.String(), t.fullKey(), t.isDeferred(), t.files, t.links}
+			s.at.Known[oid] = l.know(t)
 		}
 	}
 	s.remembered = nil

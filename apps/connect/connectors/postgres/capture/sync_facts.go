@@ -55,7 +55,8 @@ func (o *options) factsOf(t *catalogTable, protected exclusions) syncFacts {
 // needs reports whether the generation needs a transaction's changes to one of its parts.
 func (f *syncFacts) needs(t *transaction, oid uint32) bool {
 	p, isKnown := f.Parts[oid]
-	return isKnown && t.commit >= p.Since && (t.commit >= f.Base.End || !horizon{f.Base.Next, f.Base.Running}.has(t.id))
+	base := horizon{next: f.Base.Next, running: f.Base.Running}
+	return isKnown && t.commit >= p.Since && (t.commit >= f.Base.End || !base.has(t.id))
 }
 
 // continueFrom carries the history of old facts over, and returns the harmful changes since. They
