@@ -40,8 +40,8 @@ type Options struct {
 	// Overrides has the queries for snapshots, by the table's full name.
 	Overrides    map[string]string
 	SignalTables []string
-	// Skipped has the letters of skipped.operations.
-	Skipped                        string
+	// Skipped has the letters of skipped.operations, and SkippedBy names the setting behind them.
+	Skipped, SkippedBy             string
 	SkipsUnchanged                 bool
 	HasExactHeaders, IsAllOptional bool
 
@@ -69,6 +69,7 @@ func NewOptions(t *connect.Task, qualifier string) (*Options, error) {
 		Overrides:       p.overrides(),
 		SignalTables:    p.signalTables(),
 		Skipped:         strings.ReplaceAll(c.Text("skipped.operations"), "none", ""),
+		SkippedBy:       "skipped.operations",
 		SkipsUnchanged:  c.Bool("skip.messages.without.change"),
 		HasExactHeaders: c.Bool(exactSetting),
 		IsAllOptional:   c.Bool("optional.columns"),

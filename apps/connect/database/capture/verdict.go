@@ -56,12 +56,36 @@ func (o *Options) judgeOldRows(m Migration, v *Verdict) error {
 		return nil
 	}
 	blocked := o.obstacleToTruncate(m, removed != "")
+	switch unread := o.obstacleToReading(m); {
+	case removed == "":
+	case o.refusesReadings():
+		blocked = unread
+	case blocked == obstacle{}: // a setting that only limits snapshots does not accept old rows
+		blocked.reason = unread.reason
+	}
 	if blocked == (obstacle{}) {
 		v.Truncates = true
 		v.ReadsAgain = removed != ""
 		return nil
 	}
 	v.Notes = append(v.Notes, Note{Detail: tablestatus.MissingDeletes, Table: m.Table, Cause: cause})
+	return o.checkOldRows(m, cause, blocked)
+}
+
+// JudgeGap reports whether a truncate comes before the reading of a table whose topic has had a
+// gap. The error is a loss that the user has not accepted.
+func (o *Options) JudgeGap(m Migration) (truncates bool, err error) {
+	if !m.HasKey {
+		return false, o.Losses.Check(connect.Loss{Table: m.Table, Remedy: "add a primary key",
+			Cause: "it must be read again, and without a key its copies would get their rows twice"})
+	}
+	if blocked := o.obstacleToTruncate(m, true); blocked != (obstacle{}) {
+		return false, o.checkOldRows(m, "the deletes of a gap have no events", blocked)
+	}
+	return true, nil
+}
+
+func (o *Options) checkOldRows(m Migration, cause string, blocked obstacle) error {
 	return o.Losses.Check(connect.Loss{Table: m.Table, Consent: blocked.consent,
 		Cause: "copies would keep old rows (" + cause + "), and cannot be truncated since " + blocked.reason})
 }
@@ -127,24 +151,19 @@ func (o *Options) obstacleToReading(m Migration) obstacle {
 }
 
 // obstacleToTruncate returns why copies of a table are not emptied. needsReading is set if the
-// table still has rows. A setting that only limits snapshots does not accept that copies keep old
-// rows.
+// table still has rows.
 func (o *Options) obstacleToTruncate(m Migration, needsReading bool) obstacle {
-	hasOldKeys, unread := m.causeOf(KeyChanged, KeyRedeclared) != "", o.obstacleToReading(m)
+	hasOldKeys := m.causeOf(KeyChanged, KeyRedeclared) != ""
 	isSkipped := o.Skips(cdc.Truncate) || (o.Skips(cdc.Delete) && !hasOldKeys)
 	switch {
-	case needsReading && o.refusesReadings():
-		return unread
 	case isSkipped && hasOldKeys:
-		return obstacle{reason: o.becauseOf("skipped.operations").reason}
+		return obstacle{reason: o.becauseOf(o.SkippedBy).reason}
 	case isSkipped:
-		return o.becauseOf("skipped.operations")
+		return o.becauseOf(o.SkippedBy)
 	case m.IsCompacted:
 		return obstacle{reason: "its topic is compacted"}
 	case needsReading && o.Overrides[m.Table] != "":
 		return obstacle{reason: "its own query may not read all rows again"}
-	case needsReading && unread != obstacle{}:
-		return obstacle{reason: unread.reason}
 	}
 	return obstacle{}
 }

@@ -145,25 +145,10 @@ func (s *tableState) refill(t *listed) bool {
 		return false
 	}
 	s.at.Former = slices.DeleteFunc(slices.Clone(s.at.Former), isEarlier)
-	if !t.hasKey() {
-		s.stop(s.options.Losses.Check(connect.Loss{Table: name, Remedy: "add a primary key",
-			Cause: "it must be read again, and without a key its copies would get their rows twice"}))
-		return false
-	}
-	var obstacle string
-	switch {
-	case s.options.Skips("t") || s.options.Skips("d"):
-		return false
-	case s.options.Overrides[name] != "":
-		obstacle = "its own query may not read all rows again"
-	case s.hasCompactedTopic(t):
-		obstacle = "its topic is compacted"
-	default:
-		return true
-	}
-	s.stop(s.options.Losses.Check(connect.Loss{Table: name,
-		Cause: "copies would keep the rows that were deleted in a gap, and cannot be truncated since " + obstacle}))
-	return false
+	truncates, err := s.options.JudgeGap(core.Migration{Table: name, HasKey: t.hasKey(),
+		IsCompacted: s.hasCompactedTopic(t)})
+	s.stop(err)
+	return truncates
 }
 
 func (s *tableState) hasCompactedTopic(t *listed) bool {

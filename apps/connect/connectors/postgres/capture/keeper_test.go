@@ -172,6 +172,8 @@ func testTruncates(r *rig) {
 	r.contains(r.failure(), "skipped.operations=t")
 	r.start("truncate.handling.mode=skip")
 	r.expectOnly()
+	r.whileStopped("INSERT INTO a VALUES (1)", "ALTER PUBLICATION dbz_publication DROP TABLE a")
+	r.expect(r.take(2), created("a", 1), "a r {id:1} null {id:1}")
 }
 
 func testNullInAKey(r *rig) {

@@ -80,6 +80,7 @@ func newOptions(t *connect.Task) (*options, error) {
 		o.Skipped = strings.ReplaceAll(o.Skipped, "t", "")
 	} else if c.Has("truncate.handling.mode") && !c.Has("skipped.operations") {
 		o.Skipped = "t"
+		o.SkippedBy = "truncate.handling.mode"
 	}
 	o.unavailable = cmp.Or(c.Text("unavailable.value.placeholder"), cdc.Unavailable)
 	if digits, isHex := strings.CutPrefix(o.unavailable, "hex:"); isHex {
