@@ -63,12 +63,6 @@ func (b builder) useFor(name string) connect.Use {
 	return use
 }
 
-// leavesNullOpen reports whether Java's converter would write a default for null without a setting.
-func (b builder) leavesNullOpen(defined []connect.Setting, values map[string]string) bool {
-	return b.use.IsJava && connect.FindSetting(defined, "replace.null.with.default") != nil &&
-		values["replace.null.with.default"]+values["ignore.default.for.nullables"] == ""
-}
-
 // ignoresUnknown reports whether an unknown setting of a class only gets a warning.
 func ignoresUnknown[T any](class *connect.Class[T], use connect.Use) bool {
 	return use.IsJava && class.IsComplete

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/database/cdc"
 	"github.com/troupe-broker/troupe/apps/connect/tables/tablesync"
+	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -226,8 +227,9 @@ func (b builder) converter(setting string) converter {
 		return converter{}
 	}
 	dropsSchemas := shortName(class.Name) == "JsonConverter" && strings.EqualFold(strings.TrimSpace(values["schemas.enable"]), "false")
-	return converter{class.Name, instantiate(b, class, setting+".", values), dropsSchemas,
-		b.leavesNullOpen(class.Settings, values)}
+	made, use := instantiate(b, class, setting+".", values)
+	hasNullSetting := connect.FindSetting(class.Settings, "replace.null.with.default") != nil
+	return converter{class.Name, made, dropsSchemas, hasNullSetting && convert.LeavesNullOpen(use)}
 }
 
 // named returns the settings of each transform or predicate in a list, by its name.
@@ -294,10 +296,13 @@ func build[T any](b builder, classes []*connect.Class[T], prefix string, values 
 	}
 	b.use = b.useFor(values["type"])
 	delete(values, "type")
-	return class.Name, instantiate(b, class, prefix, values)
+	made, _ = instantiate(b, class, prefix, values)
+	return class.Name, made
 }
 
-func instantiate[T any](b builder, class *connect.Class[T], prefix string, values map[string]string) (made T) {
+// instantiate also returns the use that the class has got, with its settings.
+func instantiate[T any](b builder, class *connect.Class[T], prefix string, values map[string]string) (
+	made T, use connect.Use) {
 	values = b.sift(prefix, class.Settings, values, func(name string) verdict {
 		return judgeUnknown(class.Settings, name, values[name], ignoresUnknown(class, b.use))
 	})
@@ -307,5 +312,5 @@ func instantiate[T any](b builder, class *connect.Class[T], prefix string, value
 		made, err = class.New(b.use)
 	}
 	b.problems.add(prefix, err)
-	return made
+	return made, b.use
 }
