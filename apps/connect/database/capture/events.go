@@ -65,6 +65,17 @@ type Events struct {
 	Marks cdc.Marks
 	// isNull is empty, or has a 1 for each required column that is null in this event.
 	isNull []byte
+
+	// IsPostponing makes [Events.Add] keep its rows, so that the source can complete their cells
+	// before [Events.DecodePostponed].
+	IsPostponing bool
+	// postponed has those rows, by their envelope.
+	postponed map[*connect.Struct]postponedRows
+}
+
+type postponedRows struct {
+	table         *Table
+	before, after []Cell
 }
 
 // NewEvents takes Debezium's name for the kind of database, such as "mysql".
@@ -73,7 +84,8 @@ func NewEvents(o *Options, connector string) *Events {
 	if !o.Bool("extended.headers.enabled") {
 		headers = slices.Clip(slices.DeleteFunc(headers, func(h connect.Header) bool { return cdc.IsCaptured([]connect.Header{h}) }))
 	}
-	return &Events{options: o, headers: headers, connector: connector, prefix: o.Prefix, heartbeat: o.heartbeats()}
+	return &Events{options: o, headers: headers, connector: connector, prefix: o.Prefix, heartbeat: o.heartbeats(),
+		postponed: map[*connect.Struct]postponedRows{}}
 }
 
 // Headers returns those of every event. They must not be changed.
@@ -237,14 +249,38 @@ func (e *Events) Add(t *Table, op any, before, after []Cell, source *connect.Str
 		now := time.Now()
 		e.now = [3]any{now.UnixMilli(), now.UnixMicro(), now.UnixNano()}
 	}
-	s, envelope := t.shape, e.NewStruct(t.shape.envelope)
-	var key *connect.Struct
+	envelope := e.NewStruct(t.shape.envelope)
+	envelope.Values[envelopeSource] = source
+	envelope.Values[4] = op
+	copy(envelope.Values[5:], e.now[:])
+	if e.IsPostponing {
+		e.postponed[envelope] = postponedRows{t, before, after}
+		if after != nil { // a delete's tombstone copies its key and headers at once
+			before, after = nil, nil
+		}
+	}
+	r := connect.Record{Topic: t.Topic, Partition: t.Partition, Headers: e.headers}
+	e.decodeRows(&r, envelope, t, before, after)
+	if e.err != nil && e.sync != nil && e.sync.dropUndecodable(&r, e.err) {
+		e.err = nil
+	}
+	e.Records = append(e.Records, r)
+	e.Bytes += 600 + 100*len(t.Fields)
+	return envelope
+}
+
+// decodeRows gives a record its key, its envelope with the rows, and the marks.
+func (e *Events) decodeRows(r *connect.Record, envelope *connect.Struct, t *Table, before, after []Cell) {
+	s, row := t.shape, before
+	envelope.Schema = s.envelope
 	if before != nil {
 		envelope.Values[0] = e.decode(t, s.row, t.Fields, before, cdc.Before)
 	}
 	if after != nil {
 		envelope.Values[1] = e.decode(t, s.row, t.Fields, after, cdc.After)
+		row = after
 	}
+	var key *connect.Struct
 	if row != nil && t.Key != nil {
 		key = e.decode(t, s.key, t.Key, row, cdc.After)
 		if t.HasNullableKey {
@@ -252,15 +288,10 @@ func (e *Events) Add(t *Table, op any, before, after []Cell, source *connect.Str
 		}
 	}
 	if len(e.isNull) > 0 {
-		s = t.variant(e.isNull)
+		t.variant(e.isNull).apply(key, envelope)
 		e.isNull = e.isNull[:0]
-		s.apply(key, envelope)
 	}
-	envelope.Values[envelopeSource] = source
-	envelope.Values[4] = op
-	copy(envelope.Values[5:], e.now[:])
-	r := connect.Record{Topic: t.Topic, Partition: t.Partition, Value: connect.Data{Schema: s.envelope,
-		Value: envelope}, Headers: e.headers}
+	r.Value = connect.Data{Schema: envelope.Schema, Value: envelope}
 	if key != nil {
 		r.Key = connect.Data{Schema: key.Schema, Value: key}
 	}
@@ -268,12 +299,19 @@ func (e *Events) Add(t *Table, op any, before, after []Cell, source *connect.Str
 		r.Headers = slices.Concat(e.Marks, e.headers)
 		e.Marks = e.Marks[:0]
 	}
-	if e.err != nil && e.sync != nil && e.sync.dropUndecodable(&r, e.err) {
-		e.err = nil
+}
+
+// DecodePostponed completes the batch's events from the time of [Events.IsPostponing].
+func (e *Events) DecodePostponed() {
+	for i := range e.Records {
+		r := &e.Records[i]
+		envelope, _ := r.Value.Value.(*connect.Struct)
+		if rows, isPostponed := e.postponed[envelope]; isPostponed {
+			e.Marks = append(e.Marks, r.Headers[:len(r.Headers)-len(e.headers)]...)
+			e.decodeRows(r, envelope, rows.table, rows.before, rows.after)
+		}
 	}
-	e.Records = append(e.Records, r)
-	e.Bytes += 600 + 100*len(t.Fields)
-	return envelope
+	clear(e.postponed)
 }
 
 // AddHeartbeat appends one if heartbeat.interval.ms has passed since the last, and reports that.

@@ -166,7 +166,8 @@ func (r *stream) change(ctx context.Context, c *change) error {
 	if err != nil || (!hasOld && !hasNew) || isSkipped {
 		return err
 	}
-	from, source := len(r.events.Records), r.receiver.sourceAt(t, c.lsn)
+	source := r.receiver.sourceAt(t, c.lsn)
+	r.events.IsPostponing = t.unsent != nil
 	switch {
 	case !hasNew:
 		err, after = r.release(ctx, t, old, holder, source), nil
@@ -177,10 +178,11 @@ func (r *stream) change(ctx context.Context, c *change) error {
 	default:
 		err = r.addCreate(ctx, t, nil, after, holder, source)
 	}
+	r.events.IsPostponing = false
 	if err != nil || t.unsent == nil {
 		return err
 	}
-	return r.sender.generated.note(ctx, r.transaction, t, r.events.Records[from:], before, after)
+	return r.sender.generated.note(ctx, r.transaction, t, before, after)
 }
 
 // addCreate adds the events of a row that appears under a key. before is nil unless it leaves

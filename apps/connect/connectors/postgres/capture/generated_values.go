@@ -22,42 +22,21 @@ type generatedValues struct {
 	pending map[*table]*pendingRows
 }
 
-// pendingRows has the incomplete events of a table, and their rows.
+// pendingRows has the incomplete rows of a table.
 type pendingRows struct {
 	// wanted has the unsent columns that events have, and inputs is the result of [table.inputsOf].
 	wanted, inputs []int
 	isComputable   bool
 
-	events []pendingEvent
 	// computed has the rows with all inputs, and sought the other new rows.
 	computed, sought [][]cell
 }
 
-type pendingEvent struct {
-	envelope      *connect.Struct
-	before, after []cell
-}
-
-// Places in an envelope.
-const envelopeSource, envelopeTransaction, envelopeOperation = 2, 3, 4
-
-// note takes the records of a change with widened rows. after is nil unless the last record has it.
-func (g *generatedValues) note(ctx context.Context, tx *transaction, t *table, records []connect.Record,
-	before, after []cell) error {
+// note takes the widened rows of a change whose events are postponed. Either can be nil.
+func (g *generatedValues) note(ctx context.Context, tx *transaction, t *table, before, after []cell) error {
 	p := g.pendingOf(t)
 	if len(p.wanted) == 0 {
 		return nil
-	}
-	for i, record := range records {
-		switch envelope, _ := record.Value.Value.(*connect.Struct); {
-		case envelope == nil:
-		case envelope.Values[envelopeOperation] == "u":
-			p.events = append(p.events, pendingEvent{envelope, before, after})
-		case envelope.Values[envelopeOperation] == "d" && before != nil:
-			p.events = append(p.events, pendingEvent{envelope, before, nil})
-		case after != nil && i == len(records)-1:
-			p.events = append(p.events, pendingEvent{envelope, nil, after})
-		}
 	}
 	if before != nil && t.identifies(p.wanted) && p.hasInputs(before) {
 		p.computed = append(p.computed, before)
@@ -91,28 +70,18 @@ func (p *pendingRows) hasInputs(row []cell) bool {
 		!slices.ContainsFunc(p.inputs, func(i int) bool { return row[i].Kind == core.UnchangedCell })
 }
 
-// complete replaces the pending events of the batch.
+// complete fills in the postponed events of the batch.
 func (g *generatedValues) complete(ctx context.Context) error {
 	if len(g.pending) == 0 {
 		return nil
 	}
 	defer clear(g.pending)
-	places := map[*connect.Struct]int{}
-	for i, record := range g.events.Records {
-		if envelope, has := record.Value.Value.(*connect.Struct); has {
-			places[envelope] = i
-		}
-	}
 	for t, p := range g.pending {
 		if err := g.readValues(ctx, t, p); err != nil {
 			return fmt.Errorf("the generated columns of %s cannot be read: %w", t, withRemedy(err))
 		}
-		for _, e := range p.events {
-			if at, isInBatch := places[e.envelope]; isInBatch {
-				g.replace(at, t, e)
-			}
-		}
 	}
+	g.events.DecodePostponed()
 	return nil
 }
 
@@ -208,20 +177,4 @@ func (g *generatedValues) lookUp(ctx context.Context, t *table, wanted []int, ro
 		return nil
 	}
 	return err
-}
-
-// replace builds an event again from its complete rows. It keeps the record's key and headers.
-func (g *generatedValues) replace(at int, t *table, e pendingEvent) {
-	old := e.envelope.Values
-	envelope := g.events.Add(&t.Table, old[envelopeOperation], e.before, e.after, old[envelopeSource].(*connect.Struct))
-	envelope.Values[envelopeTransaction] = old[envelopeTransaction]
-	last := len(g.events.Records) - 1
-	record, complete := &g.events.Records[at], g.events.Records[last]
-	g.events.Records = g.events.Records[:last]
-	record.Value = complete.Value
-	for _, h := range complete.Headers {
-		if !slices.ContainsFunc(record.Headers, func(other connect.Header) bool { return other.Key == h.Key }) {
-			record.Headers = slices.Concat([]connect.Header{h}, record.Headers)
-		}
-	}
 }
