@@ -27,14 +27,23 @@ type hold struct {
 	since time.Time
 }
 
+// margin returns the part of startMargin that a poll has to wait for. A transaction is in the list
+// before it takes a counter, and a delay already keeps the bound in the past.
+func (o *options) margin() time.Duration {
+	if !o.usesTime {
+		return 0
+	}
+	return min(max(startMargin-o.delay, 0), startMargin)
+}
+
 // advance takes the transactions that a listing has found. asked is a time before that listing.
-func (h *horizon) advance(asked time.Time, found []Transaction) {
+func (h *horizon) advance(asked time.Time, margin time.Duration, found []Transaction) {
 	known := make(map[string]time.Time, len(h.open))
 	for _, old := range h.open {
 		known[old.ID] = old.since
 	}
 	inherited := h.earliestGone(found)
-	next := horizon{at: asked.Add(-startMargin), listed: asked.Add(-startMargin)}
+	next := horizon{at: asked.Add(-margin), listed: asked.Add(-margin)}
 	for _, t := range found {
 		since, isKnown := known[t.ID]
 		if !isKnown || t.ID == "" {

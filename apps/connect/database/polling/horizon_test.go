@@ -25,7 +25,7 @@ func TestHorizon(t *testing.T) {
 		var h horizon
 		start := time.Now()
 		for i, found := range c.listings {
-			h.advance(start.Add(time.Duration(i+1)*10*time.Second), found)
+			h.advance(start.Add(time.Duration(i+1)*10*time.Second), startMargin, found)
 			got := int(h.at.Sub(start).Round(time.Second) / time.Second)
 			if h.at.IsZero() {
 				got = unknown

@@ -113,7 +113,9 @@ func (s *source) checkNulls(st *stream) error {
 // if the mark has to wait.
 func (s *source) settle(st *stream) (*mark, error) {
 	o, m := s.options, st.mark
-	if s.horizon.at.Before(m.at) && time.Since(s.listedAt) >= startMargin && time.Since(m.at) >= startMargin {
+	// Streams that have to wait anyway share a listing.
+	isDue := (o.margin() == 0 && s.horizon.open == nil) || time.Since(s.listedAt) >= startMargin
+	if s.horizon.at.Before(m.at) && isDue && time.Since(m.at) >= o.margin() {
 		if err := s.listTransactions(st); err != nil {
 			return nil, err
 		}
@@ -149,7 +151,7 @@ func (s *source) listTransactions(st *stream) error {
 	case err != nil:
 		return err
 	case !isHidden:
-		s.horizon.advance(s.listedAt, open)
+		s.horizon.advance(s.listedAt, o.margin(), open)
 	case o.usesTime: // the bound has the delay
 		s.horizon = horizon{at: s.listedAt}
 	default:
