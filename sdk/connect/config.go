@@ -63,8 +63,8 @@ func NewConfig(settings []Setting, values map[string]string) (Config, error) {
 // the connector's own names, and for a connector that has run on release 0.3.0.
 func (c Config) JavaClass() string { return c.javaClass }
 
-// Has reports whether a setting is given. A blank Boolean, Integer or choice is not, since it stands
-// for the default.
+// Has reports whether a setting is given. A blank Boolean, Integer or choice is not, since it
+// stands for the default.
 func (c Config) Has(name string) bool {
 	_, has := c.values[name]
 	return has

@@ -111,7 +111,7 @@ func (all *Losses) Accepts(l Loss) bool {
 	}
 	matches = all.accepted.Match(l.Table) || all.accepted.Match(l.Name())
 	if len(all.matched) < reportedLossesMax {
-		all.matched[[2]string{l.Table, strings.Clone(l.Column)}] = matches // a name can be part of a record
+		all.matched[[2]string{l.Table, strings.Clone(l.Column)}] = matches // it can pin a record
 	}
 	return matches
 }
