@@ -239,7 +239,8 @@ func (o *Options) setKey() error {
 		errs = append(errs, connect.Invalid("pk.mode", "insert.mode=%s needs a key: write record_key or record_value", o.insertMode))
 	}
 	if o.deletes == "true" && (o.keyMode == "none" || o.keyMode == "kafka") {
-		errs = append(errs, connect.Invalid("delete.enabled", "a delete needs the row's key: write pk.mode=record_key"))
+		errs = append(errs, connect.Invalid("delete.enabled", "a delete needs the row's key: write %s=record_key",
+			o.spell("pk.mode")))
 	}
 	if o.deletes == "true" && o.keyMode == "record_value" && !o.behavior.deletesByValue {
 		errs = append(errs, connect.Invalid("delete.enabled", "a tombstone has no value to take the key from: write pk.mode=record_key"))

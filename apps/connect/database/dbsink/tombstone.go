@@ -30,12 +30,20 @@ func (o *Options) appliesTombstone(r *Row, record *connect.Record) bool {
 // could empty an archive, so the user has to choose.
 var (
 	lossDelete = connect.Loss{Cause: "a deleted row would stay in the table",
-		Remedy: "set delete.enabled=true and pk.mode=record_key", Consent: "delete.enabled=false"}
+		Remedy: "set delete.enabled=true", Consent: "delete.enabled=false"}
 	lossTruncate = connect.Loss{Cause: "the rows before a truncate would stay in the table",
 		Remedy: "set truncate.enabled=true", Consent: "truncate.enabled=false"}
 	lossUpdate = connect.Loss{Cause: "an update would be inserted beside the old row",
-		Remedy: "set insert.mode=upsert and pk.mode=record_key", Consent: "insert.mode=insert"}
+		Remedy: "set insert.mode=upsert", Consent: "insert.mode=insert"}
 )
+
+// withKey adds the key to a remedy that finds rows, unless the sink has it already.
+func (o *Options) withKey(l connect.Loss) connect.Loss {
+	if o.keyMode != "record_key" {
+		l.Remedy += o.spell(" and pk.mode=record_key")
+	}
+	return l
+}
 
 // skip counts a record that the settings leave out, unless only a default does so.
 func (s *Sink) skip(record *connect.Record) (err error) {
@@ -46,7 +54,7 @@ func (s *Sink) skip(record *connect.Record) (err error) {
 	case o.deletes != "false":
 		err = s.task.Losses.CheckIgnored(record)
 	case !o.hasChosenDeletes && (r.Change.Op == cdc.Delete || (r.isTombstone && record.Key.Value != nil)):
-		err = s.checkLoss(record, "", lossDelete)
+		err = s.checkLoss(record, "", o.withKey(lossDelete))
 	}
 	if err == nil {
 		s.Counts["skipped"]++
@@ -60,7 +68,7 @@ func (s *Sink) checkUpdate(record *connect.Record, r *Row) error {
 		return nil
 	}
 	if r.Change.Op == cdc.Update || convert.TextField(r.value, "__op") == cdc.Update {
-		return s.checkLoss(record, "", lossUpdate)
+		return s.checkLoss(record, "", s.options.withKey(lossUpdate))
 	}
 	return nil
 }

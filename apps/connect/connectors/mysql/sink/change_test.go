@@ -32,10 +32,13 @@ func testModes(f *fixture) {
 
 func testKeyAdvice(f *fixture) {
 	r := flattened(connect.String("k"), typed(connect.TypeInt32, "", nil))
-	for class, setting := range map[string]string{confluent: "pk.fields", debezium: "primary.key.fields"} {
+	for class, prefix := range map[string]string{confluent: "pk.", debezium: "primary.key."} {
 		k := f.open("t", class, evolves, "insert.mode=upsert", "pk.mode=record_value", "rename.check=false")
 		f.expect(k.try(r), "rejected 1")
-		f.expect(k.rejected[0], `the field "c1" of the key is null: choose other fields in `+setting)
+		f.expect(k.rejected[0], `the field "c1" of the key is null: choose other fields in `+prefix+"fields")
+		f.expect(k.try(event("d", 1, "")), "set delete.enabled=true and "+prefix+"mode=record_key, or")
+		k = f.open("t", class, evolves, "pk.mode=record_key", "rename.check=false")
+		f.expect(k.try(event("d", 1, "")), "set delete.enabled=true, or")
 	}
 }
 
