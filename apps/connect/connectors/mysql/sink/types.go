@@ -118,7 +118,11 @@ func debeziumType(s *connect.Schema, isKey bool) string {
 	varying := map[string]string{"longtext": "varchar", "longblob": "varbinary"}[own]
 	switch allowed := s.Parameters["allowed"]; {
 	case s.Name == connect.DecimalName:
-		return decimalType(s, cmp.Or(parameter(s, "connect.decimal.precision"), precisionDefault))
+		precision := parameter(s, "connect.decimal.precision")
+		if precision == 0 && parameter(s, "scale") >= precisionDefault { // as the JDBC source gives a plain numeric
+			return anyNumber
+		}
+		return decimalType(s, cmp.Or(precision, precisionDefault))
 	case s.Name == cdc.EnumName && allowed != "":
 		return "enum" + labelList(allowed)
 	case s.Name == setName && allowed != "":

@@ -60,6 +60,10 @@ func testJavaTypes(f *fixture) {
 		"span interval, u uuid, j json, price numeric(6,2), bits bit(3), note text")
 	f.want("SELECT at, price, bits, note FROM d", "1970-01-01 00:00:01.000001|1.50|101|NULL")
 
+	f.openAs(debeziumClass, "plain", settings...).write(flattened("id|int32|||1",
+		"n|bytes|"+connect.DecimalName+`|"parameters":{"scale":"127","connect.decimal.precision":"0"},|"AA=="`))
+	f.wantColumns("plain", "id integer, n numeric")
+
 	f.openAs(aivenClass, "a", settings...).write(flattened("id|int32|||1"), flattened("id|int32|||2", `n|int32||"default":7,|8`))
 	f.want("TABLE a", "1|7;2|8")
 }

@@ -72,7 +72,11 @@ func debeziumType(s *connect.Schema) string {
 	source := strings.ToLower(s.Parameters[sourceColumn+"type"])
 	switch own, length := schemaType(s), number(sourceColumn+"length"); {
 	case s.Name == connect.DecimalName:
-		return fmt.Sprintf("numeric(%d,%d)", cmp.Or(number("connect.decimal.precision"), precisionDefault), max(number("scale"), 0))
+		precision, scale := number("connect.decimal.precision"), max(number("scale"), 0)
+		if precision == 0 && scale >= precisionDefault { // as the JDBC source gives a plain numeric
+			return "numeric"
+		}
+		return fmt.Sprintf("numeric(%d,%d)", cmp.Or(precision, precisionDefault), scale)
 	case s.Name == cdc.LtreeName:
 		return "ltree"
 	case s.Name == cdc.BitsName && source != "varbit" && number("length") > 0 && number("length") < math.MaxInt32:
