@@ -44,7 +44,7 @@ func (o *options) newLayout(r Relation, columns []Column) (*layout, error) {
 		}
 		schema, convert := o.typeOf(o.lossName(r), c)
 		// An outer join can make any column NULL.
-		schema.Optional = c.IsOptional || (r.Query != "" && !o.behavior.trustsNotNull)
+		schema.Optional = c.IsOptional || o.isAllOptional || (r.Query != "" && !o.behavior.trustsNotNull)
 		if c.ZeroDate == ZeroIsNull && !o.behavior.trustsNotNull {
 			schema.Optional = true
 		}

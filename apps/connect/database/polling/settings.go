@@ -58,6 +58,9 @@ func settings() []connect.Setting {
 			Doc: "Which numeric columns become integers or doubles instead of decimals."},
 		{Name: "numeric.precision.mapping", Kind: connect.Boolean, Doc: "An older name for numeric.mapping=precision_only."},
 		{Name: "numeric.default.scale", Kind: connect.Integer, Max: 1000, Doc: "The scale for a numeric column that declares none. By default it is a string."},
+		{Name: "optional.fields", Kind: connect.Boolean,
+			Doc: "Whether the fields of NOT NULL columns are optional too, so that a registry takes migrations. " +
+				"Under Troupe's name, the default is true with value.converter.schema.registry.url."},
 		{Name: "other.columns", Default: "text", Choices: []string{"text", "skip"},
 			Doc: "What happens to columns that have no type in Connect, such as arrays and intervals."},
 	}, connect.Ignored("connection.attempts", "connection.backoff.ms", "query.retry.attempts", "quote.sql.identifiers",
@@ -69,6 +72,7 @@ type options struct {
 	filter
 	mapping
 	query, suffix, prefix string
+	isAllOptional         bool
 
 	usesTime, usesCounter bool
 	times, counter        columnChoice
@@ -95,6 +99,7 @@ func newOptions(t *connect.Task) (*options, error) {
 		listInterval: max(c.Duration("table.poll.interval.ms"), pauseMin),
 		batchRows:    int(max(c.Int("batch.max.rows"), 1)),
 	}
+	o.isAllOptional = isAllOptional(c)
 	o.setInitial(c)
 	errs := make([]error, 4)
 	o.filter, errs[0] = newFilter(c)
@@ -102,6 +107,15 @@ func newOptions(t *connect.Task) (*options, error) {
 	o.times, errs[2] = newColumnChoice(c, "timestamp.column.name", "timestamp.columns.mapping")
 	o.counter, errs[3] = newColumnChoice(c, "incrementing.column.name", "incrementing.column.mapping")
 	return o, errors.Join(append(errs, o.checkTogether(c))...)
+}
+
+// isAllOptional is true by default with a registry, which refuses a schema that requires more fields
+// than the last one.
+func isAllOptional(c connect.Config) bool {
+	if c.Text("optional.fields") != "" {
+		return c.Bool("optional.fields")
+	}
+	return c.JavaClass() == "" && c.Has("value.converter.schema.registry.url")
 }
 
 func (o *options) isBulk() bool { return !o.usesTime && !o.usesCounter }

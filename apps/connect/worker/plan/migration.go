@@ -42,7 +42,7 @@ func (c *Catalog) Migrate(stored map[string]string, chosen string, origin state.
 	if json.Unmarshal([]byte(stored[javaMark]), &f) == nil && f != nil {
 		return f
 	}
-	f = state.Format{"timestamp.granularity": "connect_logical"}
+	f = state.Format{"timestamp.granularity": "connect_logical", "optional.fields": "false"}
 	// 0.3.0 may have replaced a newer connector after a rollback, so its row outranks the records.
 	if stored[javaMark] == "" && (!origin.IsAfter03 || c.namesJava(stored)) {
 		f["behavior"] = "troupe"

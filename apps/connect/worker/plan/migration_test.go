@@ -28,9 +28,10 @@ func migratedCatalog(settings ...connect.Setting) *Catalog {
 }
 
 func TestEachEditionBecomesAFormat(t *testing.T) {
-	const of07 = "timestamp.granularity"
+	const granularity = "timestamp.granularity"
+	const of07 = "optional.fields " + granularity
 	const of06 = "bigint.unsigned.handling.mode " + of07
-	const of05 = "bigint.unsigned.handling.mode string.format " + of07
+	const of05 = "bigint.unsigned.handling.mode optional.fields string.format " + granularity
 	const of03 = "behavior " + of05
 	bare, marked, own := settingsOf(""), settingsOf(javaMark+"=true"), settingsOf("connector.class=OwnSource")
 	in06, in07 := state.Origin{Edition: "0.6", IsAfter03: true},
@@ -56,7 +57,7 @@ func TestEachEditionBecomesAFormat(t *testing.T) {
 		"safe defaults":         {stored: own, origin: in07, want: of07},
 		"safe defaults, chosen": {stored: own, chosen: "0.6", origin: in07, want: of06},
 		"new, offsets lost":     {stored: Mark(bare, state.Format{})},
-		"0.7, offsets lost":     {stored: Mark(bare, state.Format{of07: "connect_logical"}), want: of07},
+		"0.7, offsets lost":     {stored: Mark(bare, state.Format{granularity: "connect_logical"}), want: granularity},
 		"0.3, offsets lost":     {stored: Mark(bare, state.Format{"behavior": "troupe"}), want: of03},
 	} {
 		f := testCatalog().Migrate(c.stored, c.chosen, c.origin)
