@@ -211,6 +211,7 @@ func (s *definitions) applyGuarded(statement *schema.Statement) []schema.Change 
 	for _, name := range statement.Tables {
 		wasSafe[name] = s.protectStored(name)
 	}
+	s.history.KeepsNumbers = !s.options.behavior.retypesBooleans
 	changes := s.history.Apply(statement)
 	for _, c := range changes {
 		isRenamed := c.Previous != schema.Name{}

@@ -29,6 +29,8 @@ type behavior struct {
 	survivesHeartbeatError bool
 	// keepsFirstMark leaves the first row of a snapshot marked "first" if it also ends its table.
 	keepsFirstMark bool
+	// retypesBooleans turns the number of a TINYINT into a boolean once a migration calls it BOOLEAN.
+	retypesBooleans bool
 }
 
 func behaviorOf(c connect.Config) behavior {
@@ -38,6 +40,7 @@ func behaviorOf(c connect.Config) behavior {
 	return behavior{
 		flavor:                 flavorName(c.JavaClass() == mariaDBClass),
 		awaitsTables:           true,
+		retypesBooleans:        true,
 		acceptsServersID:       true,
 		acceptsNullableKeys:    true,
 		survivesHeartbeatError: true,

@@ -135,6 +135,19 @@ func (e *edit) keepColumns(t, old *Table) (renamed map[string]string) {
 	return renamed
 }
 
+// keepNumbers gives each TINYINT that the edit has called BOOLEAN its old declaration.
+func (e *edit) keepNumbers(t, old *Table) {
+	for _, c := range e.columns {
+		from, to := old.Position(c.replaces), t.Position(c.Name)
+		if from < 0 || to < 0 || !c.IsBoolean() {
+			continue
+		}
+		if was := old.Columns[from]; was.Type == "tinyint" && !was.IsUnsigned {
+			t.Columns[to].Declared = was.Declared
+		}
+	}
+}
+
 // complete adds what depends on the table to a definition.
 func (e *edit) complete(c columnEdit, t *Table) Column {
 	charset := cmp.Or(c.Charset, t.Charset)

@@ -10,6 +10,9 @@ import (
 
 // History has the definitions at one place in the log. One goroutine uses it.
 type History struct {
+	// KeepsNumbers leaves a TINYINT as it was declared if a migration repeats it as BOOLEAN.
+	KeepsNumbers bool
+
 	server  *Server
 	prefix  string
 	follows func(database string) bool
@@ -170,6 +173,9 @@ func (h *History) edited(name Name, old *Table, e *edit) *Table {
 	t, err := e.applyTo(old, h.charsetOf(old.Name.Database))
 	if err != nil {
 		return unknown(name, old, err)
+	}
+	if h.KeepsNumbers {
+		e.keepNumbers(t, old)
 	}
 	t.Name = name
 	t.FormerNames = old.FormerNames

@@ -191,3 +191,17 @@ func FuzzStatement(f *testing.F) {
 		equal(t, describe(restored(t, s, h.Offsets())), describe(h))
 	})
 }
+
+func TestARepeatedBooleanCanStayANumber(t *testing.T) {
+	for keepsNumbers, want := range map[bool]string{false: "true true true true ", true: "false false true true "} {
+		s := someServer()
+		h := after(t, s, "CREATE TABLE t (a tinyint(1), b tinyint(1), c boolean, d text)")
+		h.KeepsNumbers = keepsNumbers
+		h.Apply(parsed(s, "ALTER TABLE t MODIFY a boolean NOT NULL, CHANGE b e bool FIRST, MODIFY c bool, MODIFY d bool"))
+		var got string
+		for _, c := range h.Table(Name{Database: "shop", Table: "t"}).Columns {
+			got += fmt.Sprint(c.IsBoolean(), " ")
+		}
+		equal(t, got, want)
+	}
+}

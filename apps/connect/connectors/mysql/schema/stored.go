@@ -20,7 +20,7 @@ const storedVersion = 1
 // It forgets the databases that are no longer followed, since it will miss their DDL.
 func NewHistory(s *Server, prefix string, follows func(database string) bool, stored []connect.Offset,
 ) (*History, error) {
-	h := &History{s, prefix, follows, map[Name]*Table{}, map[Name]bool{}}
+	h := &History{server: s, prefix: prefix, follows: follows, tables: map[Name]*Table{}, changed: map[Name]bool{}}
 	for _, o := range stored {
 		if !IsOffset(o) || o.Position == nil || o.Partition.Text("server") != prefix {
 			continue
