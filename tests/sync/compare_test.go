@@ -17,6 +17,8 @@ import (
 type column struct {
 	name, kind  string
 	isGenerated bool
+	// digits is the scale of a decimal, or the precision of a time.
+	digits int
 }
 
 type table struct {
@@ -30,15 +32,18 @@ func listTables(t *testing.T, d *database) (all []table) {
 	if d.isPostgres() {
 		where = "table_schema = 'public' AND table_name NOT IN (SELECT relname FROM pg_class WHERE relispartition)"
 	}
-	r, err := d.query("SELECT concat(table_name), column_name, lower(data_type), length(generation_expression) " +
-		"FROM information_schema.columns WHERE " + where + " ORDER BY table_name, ordinal_position")
+	r, err := d.query("SELECT concat(table_name), column_name, lower(data_type), length(generation_expression), " +
+		"coalesce(numeric_scale, datetime_precision, 0) FROM information_schema.columns WHERE " + where +
+		" ORDER BY table_name, ordinal_position")
 	must(t, err)
 	for _, row := range r.rows {
 		if len(all) == 0 || all[len(all)-1].name != row[0] {
 			all = append(all, table{name: row[0]})
 		}
 		last := &all[len(all)-1]
-		last.columns = append(last.columns, column{row[1], row[2], row[3] != null && row[3] != "0"})
+		digits, err := strconv.Atoi(row[4])
+		must(t, err)
+		last.columns = append(last.columns, column{row[1], row[2], row[3] != null && row[3] != "0", digits})
 	}
 	return all
 }
@@ -84,7 +89,7 @@ func normal(kind, text string) string {
 }
 
 // readRows returns the sorted rows of a table. With isExact, other columns are a difference.
-// Otherwise a missing column counts as null.
+// Otherwise names match in any case, and a missing column counts as null.
 func readRows(d *database, of table, isExact bool) ([]string, error) {
 	r, err := d.query("SELECT * FROM " + d.from(of.name))
 	if err != nil {
@@ -94,14 +99,21 @@ func readRows(d *database, of table, isExact bool) ([]string, error) {
 	// The key that a MySQL source has generated is an ordinary column in a copy.
 	width := len(slices.DeleteFunc(slices.Clone(r.columns), func(name string) bool { return name == "my_row_id" }))
 	for _, c := range of.columns {
-		at := slices.Index(r.columns, c.name)
+		at := slices.IndexFunc(r.columns, func(name string) bool {
+			return name == c.name || (!isExact && strings.EqualFold(name, c.name))
+		})
 		if isExact && (at < 0 || width != len(of.columns)) {
 			return nil, fmt.Errorf("it has the columns %q instead of %v", r.columns, of.columns)
 		}
 		for i, row := range r.rows {
-			if at >= 0 && row[at] != null {
-				lines[i] += fmt.Sprintf("%s=%q ", c.name, normal(c.kind, row[at]))
+			if at < 0 || row[at] == null {
+				continue
 			}
+			text := row[at]
+			if d.decode != nil {
+				text = d.decode(c, text)
+			}
+			lines[i] += fmt.Sprintf("%s=%q ", c.name, normal(c.kind, text))
 		}
 	}
 	slices.Sort(lines)
@@ -110,7 +122,7 @@ func readRows(d *database, of table, isExact bool) ([]string, error) {
 
 // compareTable returns the first difference of a copy.
 func compareTable(t *testing.T, source, target *database, of table, isExact bool) error {
-	want, err := readRows(source, of, true)
+	want, err := readRows(source, of, isExact)
 	must(t, err)
 	got, err := readRows(target, of, isExact)
 	if err != nil && (isExact || len(want) > 0) {
@@ -118,11 +130,18 @@ func compareTable(t *testing.T, source, target *database, of table, isExact bool
 	}
 	for i := range max(len(want), len(got)) {
 		if i >= min(len(want), len(got)) || want[i] != got[i] {
-			return fmt.Errorf("%s in %s has %d rows for %d:\n got %.600s\nwant %.600s", of.name, target.product,
-				len(got), len(want), got[i:min(i+1, len(got))], want[i:min(i+1, len(want))])
+			return fmt.Errorf("%s in %s has %d rows for %d:\n got %s\nwant %s", of.name, target.product,
+				len(got), len(want), excerpt(got[i:]), excerpt(want[i:]))
 		}
 	}
 	return nil
+}
+
+var longValue = regexp.MustCompile(`(="[^"]{60})[^"]{40,}`)
+
+// excerpt returns the first of some rows, with the starts of its long values.
+func excerpt(rows []string) string {
+	return fmt.Sprintf("%.900s", longValue.ReplaceAllString(fmt.Sprint(rows[:min(1, len(rows))]), "$1..."))
 }
 
 func compareAll(t *testing.T, source *database, targets ...*database) error {

@@ -39,8 +39,12 @@ type result struct {
 type database struct {
 	product, name string
 	query         func(sql string) (result, error)
+	// connect returns the query of another session.
+	connect func() func(sql string) (result, error)
 	// from returns a table for a query.
 	from func(table string) string
+	// decode, unless it is nil, turns the stored form of a source's value into its text.
+	decode func(of column, stored string) string
 	// source and sink have the settings of its connectors.
 	source, sink []string
 	url          string
@@ -115,14 +119,17 @@ func createPostgres(t *testing.T, p *servers.Postgres, d *database, options stri
 	admin := p.Connect(t, "postgres")
 	_, err := admin.Exec(t.Context(), "CREATE DATABASE "+d.name+" "+options)
 	must(t, errors.Join(err, admin.Close(t.Context())))
-	conn := p.Connect(t, d.name).PgConn()
 	d.url = p.URL(d.name)
 	d.source = []string{"connector.class=PostgresConnector", "database.port=" + p.Port, "database.user=postgres",
 		"database.dbname=" + d.name, "slot.name=" + d.name}
 	d.sink = []string{"connector.class=PostgresSink", "connection.url=" + d.url}
-	d.query = func(sql string) (result, error) {
-		return readPostgres(conn.ExecParams(t.Context(), sql, nil, nil, nil, nil))
+	d.connect = func() func(string) (result, error) {
+		conn := p.Connect(t, d.name).PgConn()
+		return func(sql string) (result, error) {
+			return readPostgres(conn.ExecParams(t.Context(), sql, nil, nil, nil, nil))
+		}
 	}
+	d.query = d.connect()
 }
 
 func readPostgres(reader *pgconn.ResultReader) (r result, err error) {
@@ -147,13 +154,17 @@ func readPostgres(reader *pgconn.ResultReader) (r result, err error) {
 }
 
 func createMySQL(t *testing.T, m *servers.MySQL, d *database) {
-	conn := m.CreateDatabase(t, d.name)
-	conn.Run("SET sql_mode = 'ANSI_QUOTES,STRICT_ALL_TABLES,NO_BACKSLASH_ESCAPES', time_zone = '+00:00'")
 	d.url = "mysql://root@" + m.Address() + "/" + d.name
 	d.source = []string{"connector.class=MySqlConnector", "database.port=" + m.Port, "database.user=root",
 		"database.include.list=" + d.name, "database.server.id=" + d.name[2:]}
 	d.sink = []string{"connector.class=MySqlSink", "connection.url=" + m.JDBCURL(d.name), "connection.user=root"}
-	d.query = func(sql string) (result, error) {
+	d.connect = func() func(string) (result, error) { return mysqlSession(m.Connect(t, d.name)) }
+	d.query = mysqlSession(m.CreateDatabase(t, d.name))
+}
+
+func mysqlSession(conn *servers.MySQLConn) func(string) (result, error) {
+	conn.Run("SET sql_mode = 'ANSI_QUOTES,STRICT_ALL_TABLES,NO_BACKSLASH_ESCAPES', time_zone = '+00:00'")
+	return func(sql string) (result, error) {
 		all, err := conn.Execute(sql)
 		if err != nil || all.Resultset == nil {
 			return result{}, err

@@ -87,6 +87,9 @@ var migrations = [][2]string{
 
 const rounds = 3
 
+// changeTime is a column that the database sets at each write.
+const changeTime = "updated_at"
+
 // generator writes a script while it runs it. It reads the tables from the database, and leaves out
 // the statements that the database refuses.
 type generator struct {
@@ -97,6 +100,13 @@ type generator struct {
 	count  int
 	// around is what the seed has drawn around its tables.
 	around surrounding
+	// types, migrations and the names of the first columns are what it draws from.
+	types      []columnType
+	migrations [][2]string
+	names      []string
+	// odd has literals for some kinds of columns, which are oddShare of 150 values.
+	odd      map[string]string
+	oddShare int
 	// isInTransaction is set while statements need savepoints.
 	isInTransaction bool
 }
@@ -128,9 +138,15 @@ func (g *generator) newName() string {
 	return fmt.Sprint("n", g.count)
 }
 
+func newGenerator(t *testing.T, db *database, seed uint64, around surrounding) *generator {
+	return &generator{t: t, random: rand.New(rand.NewPCG(seed, 0)), db: db, around: around,
+		types: slices.Concat(columnTypes, around.types), migrations: slices.Concat(migrations, around.migrations),
+		names: []string{"order", "Created At", "größe"}, odd: oddValues, oddShare: 1}
+}
+
 // generate returns the script of a seed. db is an empty database.
 func generate(t *testing.T, db *database, seed uint64, around surrounding) []string {
-	g := &generator{t: t, random: rand.New(rand.NewPCG(seed, 0)), db: db, around: around}
+	g := newGenerator(t, db, seed, around)
 	g.createTables()
 	g.script = append(g.script, stepStart)
 	for round := range rounds {
@@ -176,16 +192,14 @@ func (g *generator) add(steps []string) {
 	}
 }
 
-func (g *generator) pickType() columnType { return pick(g, slices.Concat(columnTypes, g.around.types)) }
-
 func (g *generator) createTables() {
 	g.try("CREATE TYPE mood AS ENUM ('sad', 'ok', 'glad')")
 	g.add(g.around.beforeTables)
 	for range 2 {
 		columns := "id int PRIMARY KEY, label varchar(40), price decimal(12,2), state " +
 			g.either("mood", "enum('sad','ok','glad')")
-		for _, name := range []string{"order", "Created At", "größe"} {
-			y := g.pickType()
+		for _, name := range g.names {
+			y := pick(g, g.types)
 			columns += ", " + quote(name) + " " + g.either(y.postgres, y.mysql)
 		}
 		g.try("CREATE TABLE " + g.newName() + " (" + columns + ")")
@@ -213,13 +227,14 @@ func typeOf(c column) columnType {
 
 func (g *generator) value(c column) string {
 	switch n := g.random.IntN(150); {
-	case c.isGenerated:
+	case c.isGenerated || c.name == changeTime:
 		return "DEFAULT"
 	case c.name == "id":
 		g.count++
 		return fmt.Sprint(g.count)
-	case n == 0 && oddValues[c.kind] != "":
-		return oddValues[c.kind]
+	case n < g.oddShare && g.odd[c.kind] != "":
+		odd := strings.Split(g.odd[c.kind], "|")
+		return odd[g.count%len(odd)]
 	case n < 20:
 		return "NULL"
 	case n < 50 && c.kind == "text" && g.db.isPostgres(): // it is stored out of line
@@ -256,9 +271,12 @@ func (g *generator) write(to table) {
 
 // migrate reports whether the database has taken the first statement of a migration.
 func (g *generator) migrate() (hasBegun bool) {
-	tables, m, y := g.tables(), pick(g, slices.Concat(migrations, g.around.migrations)), g.pickType()
+	tables, m, y := g.tables(), pick(g, g.migrations), pick(g, g.types)
 	of, text := pick(g, tables), g.either(m[0], m[1])
 	a, b := pick(g, of.columns), pick(g, of.columns)
+	if a.name == changeTime || b.name == changeTime {
+		return false
+	}
 	if a.name == "id" || b.name == "id" || (len(tables) == 1 && text == "DROP TABLE $t") {
 		return len(tables) == 1 && len(of.columns) == 1
 	}

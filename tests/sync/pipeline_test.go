@@ -5,6 +5,7 @@ package sync
 import (
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,7 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/sdk/connect/builtin"
 	"github.com/troupe-broker/troupe/sdk/connect/connecttest"
+	"github.com/troupe-broker/troupe/sdk/connect/worker"
 	"github.com/troupe-broker/troupe/sdk/embed"
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/wait"
@@ -28,6 +31,11 @@ func sourceSettings(d *database, more ...string) []string {
 
 func sinkSettings(d *database, more ...string) []string {
 	return slices.Concat(d.sink, []string{"name=" + d.product, `topics.regex=shop\..*`, "table.sync=true"}, more)
+}
+
+func startWorker(t *testing.T) *connecttest.Cluster {
+	return connecttest.StartWith(t, worker.Options{Connectors: builtin.Connectors(), Log: slog.New(slog.DiscardHandler),
+		Directories: []string{filepath.Dir(t.TempDir())}})
 }
 
 // runner is a command that a test can kill.

@@ -1,0 +1,61 @@
+//go:build integration
+
+package sync
+
+import (
+	"regexp"
+	"strings"
+)
+
+// allowedStop is a stop that a hard story can cause. Its expressions must match the route, the
+// error, and a statement of the story. In the error, NAME stands for the name of a column, or of a
+// table if whole rows are at stake. The statement can refer to it.
+type allowedStop struct{ cause, route, message, statement string }
+
+const (
+	// retyping gives NAME another type, or its table's name to another table.
+	retyping = `(ALTER|MODIFY|ADD|TO) "NAME"|RENAME TABLE n\d+ TO n|RENAME TO|^CREATE TABLE \w+ \(id int PRIMARY KEY, n`
+	// lossIn begins the error of a loss.
+	lossIn = `db\d+[._][\w.]*\.NAME: `
+	// endless has the values of PostgreSQL that few formats can hold.
+	endless = `'NaN'|nfinity'|'24:00|'\{\{`
+	// outOfRange has such values of MySQL.
+	outOfRange = `'0000-|'-100:|18446744073709551615| ADD n\d+ (date|timestamp)\S* (NULL )?NOT NULL$`
+)
+
+var allowedStops = []allowedStop{
+	{"a column has another type", "", `the column "NAME" of type `, retyping},
+	{"a column has another type", "", lossIn + `only one of the value and its column is binary`, retyping},
+	{"a table has another key", "", `is not the table's primary key: .* ADD PRIMARY KEY \(.NAME[^\w]`,
+		`ADD PRIMARY KEY|DROP TABLE|RENAME T`},
+	{"a table has no key", "", `\.NAME(/0)?: .*((record|event) has no key|without a key)`,
+		`_pkey|DROP PRIMARY KEY|tag int|AS SELECT`},
+	{"the registry refuses a schema", "Avro", `is incompatible: .* at level BACKWARD: \w+\.NAME (changes|is new)`,
+		`ALTER TABLE .*\bNAME\b|` + retyping},
+	{"the target has no such value", "postgres to mysql", `the column "NAME" of type .*(no finite number|no day or time)`,
+		endless},
+	{"the target has no such value", "postgres to (mysql|file|iceberg|postgres, confluent)",
+		lossIn + `(an array loses its dimensions|NaN or an infinity becomes null|its field has an approximation)`, endless},
+	{"the source's field has no such value", "polling", `TASK_POLL.*, column "NAME": `, endless + "|" + outOfRange},
+	{"the source's field has no such value", "capture of m", lossIn + `.*set exact.value.headers=true`,
+		outOfRange + `|\b2\b`},
+	{"Java's polling needs a setting", "polling.*(confluent|debezium)",
+		`\.NAME: (its microseconds would be cut|Java's classes leave out a column)`, `timestamp|time\b|int\[\]`},
+}
+
+// judge returns the outcome of a stop.
+func (s *story) judge(message string) string {
+	statements := strings.Join(s.statements, "\n")
+	for _, a := range allowedStops {
+		named := regexp.MustCompile(strings.Replace(a.message, "NAME", `(?P<name>[\pL\w ]+)`, 1))
+		found := named.FindStringSubmatch(message)
+		if found == nil || !s.route.isHard || !regexp.MustCompile(a.route).MatchString(s.route.String()) {
+			continue
+		}
+		statement := strings.ReplaceAll(a.statement, "NAME", found[named.SubexpIndex("name")])
+		if regexp.MustCompile("(?im)" + statement).MatchString(statements) {
+			return "stopped: " + a.cause
+		}
+	}
+	return "failed: a stop that is needless or names nothing"
+}
