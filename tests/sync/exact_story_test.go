@@ -44,8 +44,8 @@ func (r route) takes(migration string) bool {
 	case r.target == "file" && strings.Contains(migration, "tag int"): // its rows cannot be folded
 		return false
 	}
-	return r.isHard ||
-		(!hardMigration.MatchString(migration) && !(r.isJava() && r.isAvro && requiringMigration.MatchString(migration)))
+	isRefused := r.isJava() && r.isAvro && requiringMigration.MatchString(migration)
+	return r.isHard || (!isRefused && !hardMigration.MatchString(migration))
 }
 
 // story writes to a source from several sessions.
@@ -73,7 +73,7 @@ func newStory(t *testing.T, r route, source *database, seed uint64) *story {
 			return y.postgres == "int[]" || y.postgres == "timestamptz"
 		})
 	}
-	if r.isAvro && !r.isHard && !source.isPostgres() { // a migration that repeats its type would sign it
+	if r.isAvro && !r.isHard && !source.isPostgres() { // MODIFY would make it signed
 		s.types = slices.DeleteFunc(s.types, func(y columnType) bool { return y.mysql == "bigint unsigned" })
 	}
 	if r.isAvro {
@@ -132,12 +132,13 @@ func (s *story) newSession(t *testing.T, source *database, seed uint64) *generat
 		return r, err
 	}
 	g := newGenerator(t, &session, seed, surrounding{})
-	g.odd, g.oddShare = hardValues, when(s.route.isHard, pick(g, []int{0, 0, 4}), 0)
+	g.odd = hardValues
+	g.oddShare = when(s.route.isHard, pick(g, []int{0, 0, 4}), 0)
 	return g
 }
 
-// isLeftOut reports whether a statement has the placeholder in an ordinary story, or removes a row from
-// a polled table.
+// isLeftOut reports whether a statement has the placeholder in an ordinary story, or removes a
+// row from a polled table.
 func (s *story) isLeftOut(sql string) bool {
 	has := func(part string) bool { return strings.Contains(sql, part) }
 	if s.route.isPolled && (has("DELETE FROM") || has("SET id =") || has(quote(changeTime)+" =")) {

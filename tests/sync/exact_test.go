@@ -3,7 +3,6 @@
 package sync
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -172,7 +171,8 @@ func (x *trial) play() (outcome string, err error) {
 	}
 	must(x.t, err)
 	for round := 0; ; round++ {
-		if outcome, err = x.await(); err != nil || round == 2 {
+		outcome, err = x.await()
+		if err != nil || round == 2 {
 			return outcome, err
 		}
 		// A connector that is paused meets the migrations after they have ended.
@@ -240,7 +240,7 @@ func (x *trial) tasks() (all []client.TaskStatus) {
 func (x *trial) describeTasks() string {
 	var lines []string
 	for _, task := range x.tasks() {
-		lines = append(lines, fmt.Sprintf("task: %s %.300s %.300q", task.State, cmp.Or(task.LastError, "-"), task.Details))
+		lines = append(lines, fmt.Sprintf("task: %s %.300s %.300q", task.State, task.LastError, task.Details))
 	}
 	return strings.Join(lines, "\n")
 }

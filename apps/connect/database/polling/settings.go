@@ -109,8 +109,8 @@ func newOptions(t *connect.Task) (*options, error) {
 	return o, errors.Join(append(errs, o.checkTogether(c))...)
 }
 
-// isAllOptional is true by default with a registry, which refuses a schema that requires more fields
-// than the last one.
+// isAllOptional is true by default with a registry, which refuses a schema that requires more
+// fields than the last one.
 func isAllOptional(c connect.Config) bool {
 	if c.Text("optional.fields") != "" {
 		return c.Bool("optional.fields")

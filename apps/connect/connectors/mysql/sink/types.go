@@ -119,7 +119,7 @@ func debeziumType(s *connect.Schema, isKey bool) string {
 	switch allowed := s.Parameters["allowed"]; {
 	case s.Name == connect.DecimalName:
 		precision := parameter(s, "connect.decimal.precision")
-		if precision == 0 && parameter(s, "scale") >= precisionDefault { // as the JDBC source gives a plain numeric
+		if precision == 0 && parameter(s, "scale") >= precisionDefault { // a polled plain numeric
 			return anyNumber
 		}
 		return decimalType(s, cmp.Or(precision, precisionDefault))
