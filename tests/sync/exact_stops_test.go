@@ -4,12 +4,13 @@ package sync
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
-// allowedStop is a stop that a hard story can cause. Its expressions must match the route, the
-// error, and a statement of the story. In the error, NAME stands for the name of a column, or of a
-// table if whole rows are at stake. The statement can refer to it.
+// allowedStop is a stop that a story can cause. Its expressions must match the route, the error,
+// and a statement of the story. In the error, NAME stands for the name of a column, or of a table
+// if whole rows are at stake. The statement can refer to it.
 type allowedStop struct{ cause, route, message, statement string }
 
 const (
@@ -19,11 +20,21 @@ const (
 	lossIn = `db\d+[._][\w.]*\.NAME: `
 	// endless has the values of PostgreSQL that few formats can hold.
 	endless = `'NaN'|nfinity'|'24:00|'\{\{`
-	// outOfRange has such values of MySQL.
-	outOfRange = `'0000-|'-100:|18446744073709551615| ADD n\d+ (date|timestamp)\S* (NULL )?NOT NULL$`
+	// outOfRange has such values of MySQL, and 2 for a boolean.
+	outOfRange = `'0000-|'-100:|18446744073709551615| ADD n\d+ (date|timestamp)\S* (NULL )?NOT NULL$|` +
+		`[(,=] ?2\b`
 )
 
-var allowedStops = []allowedStop{
+// javaStops come from Java's formats, even in an ordinary story.
+var javaStops = []allowedStop{
+	{"Debezium's enum column has other labels", "to mysql, debezium", `the column "NAME" of type enum`,
+		`MODIFY NAME enum|RENAME VALUE`},
+	{"the registry refuses Debezium's boolean", "capture of m.*(confluent|debezium), Avro",
+		`is incompatible: .*Value\.NAME changes from .*int.* to .*boolean`, `(MODIFY|ADD) "NAME" boolean`},
+}
+
+// hardStops are allowed in hard stories.
+var hardStops = []allowedStop{
 	{"a column has another type", "", `the column "NAME" of type `, retyping},
 	{"a column has another type", "", lossIn + `only one of the value and its column is binary`, retyping},
 	{"a table has another key", "", `is not the table's primary key: .* ADD PRIMARY KEY \(.NAME[^\w]`,
@@ -37,8 +48,7 @@ var allowedStops = []allowedStop{
 	{"the target has no such value", "postgres to (mysql|file|iceberg|postgres, confluent)",
 		lossIn + `(an array loses its dimensions|NaN or an infinity becomes null|its field has an approximation)`, endless},
 	{"the source's field has no such value", "polling", `TASK_POLL.*, column "NAME": `, endless + "|" + outOfRange},
-	{"the source's field has no such value", "capture of m", lossIn + `.*set exact.value.headers=true`,
-		outOfRange + `|\b2\b`},
+	{"the source's field has no such value", "capture of m", lossIn + `.*set exact.value.headers=true`, outOfRange},
 	{"Java's polling needs a setting", "polling.*(confluent|debezium)",
 		`\.NAME: (its microseconds would be cut|Java's classes leave out a column)`, `timestamp|time\b|int\[\]`},
 }
@@ -46,10 +56,10 @@ var allowedStops = []allowedStop{
 // judge returns the outcome of a stop.
 func (s *story) judge(message string) string {
 	statements := strings.Join(s.statements, "\n")
-	for _, a := range allowedStops {
+	for _, a := range slices.Concat(when(s.route.isHard, hardStops, nil), javaStops) {
 		named := regexp.MustCompile(strings.Replace(a.message, "NAME", `(?P<name>[\pL\w ]+)`, 1))
 		found := named.FindStringSubmatch(message)
-		if found == nil || !s.route.isHard || !regexp.MustCompile(a.route).MatchString(s.route.String()) {
+		if found == nil || !regexp.MustCompile(a.route).MatchString(s.route.String()) {
 			continue
 		}
 		statement := strings.ReplaceAll(a.statement, "NAME", found[named.SubexpIndex("name")])
