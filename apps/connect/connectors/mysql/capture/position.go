@@ -90,7 +90,7 @@ type scope struct {
 	// HasStrictKeys is set if no nullable index becomes a key. It is chosen at the first start, so
 	// that the topics of an older connector keep their keys.
 	HasStrictKeys bool `json:"strict_keys,omitempty"`
-	// Orphaned has the latest names whose tables are gone, while their topics have rows.
+	// Orphaned has the latest names whose tables are gone or unlisted, while their topics have rows.
 	Orphaned []string `json:"orphaned,omitempty"`
 }
 

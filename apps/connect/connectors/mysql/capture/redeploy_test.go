@@ -28,7 +28,7 @@ func testMasksOutlastTheirTable(r *rig) {
 	r.contains(r.detail("renamed columns"), "dump.b.u, dump.b.v")
 	r.streaming("database.include.list=other")
 	r.start("database.include.list=dump")
-	r.expect(r.drain(), "b r {id:1} null {id:1,v:**}")
+	r.expect(r.drain(), "b t null null null", "b r {id:1} null {id:1,v:**}")
 	r.start("column.mask.with.2.chars=DB.b.other")
 	r.exec("INSERT INTO b VALUES (2, 'x', 'y')")
 	r.expect(r.drain(), "b c {id:2} null {id:2,v:y}")
@@ -63,10 +63,16 @@ func testReplacedMaskedColumn(r *rig) {
 }
 
 func testUnlistedTable(r *rig) {
-	r.exec(plainTable, "CREATE TABLE b LIKE a")
+	r.exec(plainTable, "CREATE TABLE b LIKE a", "INSERT INTO b VALUES (1), (2)")
 	r.streaming()
 	r.streaming("table.include.list=DB.a")
-	r.streaming("table.include.list=")
+	r.exec("DELETE FROM b WHERE id = 1")
+	r.expect(r.drain())
+	r.start("table.include.list=")
+	r.expect(r.drain(), "b t null null null", "b r {id:2} null {id:2}")
+	r.start()
+	r.exec("ALTER TABLE b ADD n int")
+	r.expect(r.drain())
 	r.contains(r.position().Unlogged, "[unlisted.b (removed from the lists)]")
 }
 

@@ -138,7 +138,7 @@ func (s *source) resume(ctx context.Context, stored connect.Fields, known scope)
 		s.status.note(tablestatus.MissingChanges, "all tables", "only if they were not following when table.sync ended")
 	}
 	s.at.Requests.Inherit(stored, s.tables.signalTargets(), s.status.rejectSignal)
-	s.planAddedTables(known)
+	err = cmp.Or(err, s.planAddedTables(ctx, known))
 	s.noteRemovedTables(known)
 	err = cmp.Or(err, s.judgeAllowedColumns(known))
 	if s.log.hasIgnoredGTIDs && !s.options.filtersRows {
@@ -149,22 +149,40 @@ func (s *source) resume(ctx context.Context, stored connect.Fields, known scope)
 }
 
 // planAddedTables reads the tables that earlier lists lacked, or reports them.
-func (s *source) planAddedTables(earlier scope) {
+func (s *source) planAddedTables(ctx context.Context, earlier scope) error {
 	databases, tables := earlier.filter("database"), earlier.filter("table")
-	s.snapshots.planTables(func(name schema.Name) bool {
-		wasListed := databases.Allows(name.Database) && tables.Allows(name.String())
-		if wasListed || s.options.IsSignalTable(name.Database, name.Table) || !s.options.isSnapshotted(name) {
-			return false
+	for _, t := range s.tables.capturedTables() {
+		name := t.Name
+		if databases.Allows(name.Database) && tables.Allows(name.String()) {
+			continue
 		}
-		if !s.options.Bool("snapshot.added.tables") {
+		switch hasOldRows := s.topics.adopt(name); {
+		case s.options.IsSignalTable(name.Database, name.Table) || !s.options.isSnapshotted(name):
+		case !s.options.Bool("snapshot.added.tables"):
 			s.status.note(tablestatus.MissingRows, name.String(), "added to the lists without a snapshot")
+		default:
+			s.snapshots.planSnapshot([]schema.Name{name})
+			if !hasOldRows {
+				continue
+			}
+			if err := s.migrate(ctx, nil, t, []core.Change{s.options.returnOf(name)}); err != nil {
+				return err
+			}
 		}
-		return s.options.Bool("snapshot.added.tables")
-	})
+	}
+	return nil
 }
 
-// noteRemovedTables reports the tables that only earlier lists had. No later snapshot makes up for
-// their deletes.
+// returnOf returns the change of a table that is listed again, and whose snapshot is planned.
+func (o *options) returnOf(name schema.Name) core.Change {
+	kind := core.TableEmptied
+	if o.Overrides[name.String()] != "" { // its snapshot may not replace what a truncate removes
+		kind = core.RowsRemoved
+	}
+	return kind.Because("it was out of the lists")
+}
+
+// noteRemovedTables reports the tables that only earlier lists had, and remembers their topics.
 func (s *source) noteRemovedTables(earlier scope) {
 	databases, tables := earlier.filter("database"), earlier.filter("table")
 	var removed []string
@@ -175,6 +193,7 @@ func (s *source) noteRemovedTables(earlier scope) {
 		isListed := s.options.databases.Allows(name.Database) && s.options.Tables.Allows(name.String())
 		if isStored && wasListed && !isListed && !s.options.captures(name) {
 			removed = append(removed, name.String())
+			s.topics.orphan(name)
 		}
 	}
 	if removed != nil {

@@ -73,6 +73,9 @@ func (s *source) addTruncate(ctx context.Context, e *binlog.Event, definition *s
 	if err != nil {
 		return err
 	}
+	if e == nil {
+		return s.events.AddTruncate(ctx, s.task, t.Table, s.snapshots.snapshotSource(t, "false"))
+	}
 	return s.events.AddTruncate(ctx, s.task, t.Table, s.newSource(s.sourceAt(e, t)))
 }
 
@@ -131,7 +134,8 @@ func (s *source) applyDDL(ctx context.Context, e *binlog.Event, statement *schem
 	return nil
 }
 
-// migrate lets the copies of a table follow a statement, or fails.
+// migrate lets the copies of a table follow a statement, or fails. e is nil for a change of the
+// settings.
 func (s *source) migrate(ctx context.Context, e *binlog.Event, t *schema.Table, changes []core.Change) (err error) {
 	m := s.migrationOf(t, changes...)
 	if m.NeedsTopic() {

@@ -52,7 +52,7 @@ func (u *undecodable) Error() string {
 		return fmt.Sprintf("%v; %s, or set them past this transaction", u.cause, reset)
 	}
 	return fmt.Sprintf("a change of %s cannot be decoded: %v; leave the table out until the connector has passed "+
-		"it, then add it again and take its snapshot, or %s", u.table, u.cause, reset)
+		"it, then add it again to have it read anew, or %s", u.table, u.cause, reset)
 }
 
 // follow streams until a snapshot is needed.

@@ -26,9 +26,25 @@ type topicRows struct {
 	orphaned []string
 }
 
+// orphan remembers that a name's topic has rows, while it has no captured table.
+func (r *topicRows) orphan(name schema.Name) {
+	const orphanedMax = 2000
+	if !slices.Contains(r.orphaned, name.String()) {
+		r.orphaned = append(r.orphaned[max(len(r.orphaned)+1-orphanedMax, 0):], name.String())
+	}
+}
+
+// adopt forgets an orphaned name, and reports whether it was one.
+func (r *topicRows) adopt(name schema.Name) bool {
+	at := slices.Index(r.orphaned, name.String())
+	if at >= 0 {
+		r.orphaned = slices.Delete(r.orphaned, at, at+1)
+	}
+	return at >= 0
+}
+
 // follow returns what a statement means for the copies of each name, and moves past it.
 func (r *topicRows) follow(m *migration) map[schema.Name][]core.Change {
-	const orphanedMax = 2000
 	all, wasEmpty := map[schema.Name][]core.Change{}, map[schema.Name]bool{}
 	for _, name := range m.names {
 		wasEmpty[name] = r.empty[foldedName(name)] == name
@@ -39,9 +55,9 @@ func (r *topicRows) follow(m *migration) map[schema.Name][]core.Change {
 		if !exists && !m.wasCaptured[name] {
 			continue
 		}
-		origin, orphan := m.origins[name], slices.Index(r.orphaned, name.String())
+		origin := m.origins[name]
 		isNew := origin == schema.Name{}
-		hadRows := (m.wasCaptured[name] && !wasEmpty[name]) || orphan >= 0
+		hadRows := (m.wasCaptured[name] && !wasEmpty[name]) || slices.Contains(r.orphaned, name.String())
 		hasRows := exists && ((!isNew && !wasEmpty[origin]) || slices.Contains(m.statement.Filled, name))
 		if exists && !hasRows {
 			r.empty[foldedName(name)] = name
@@ -50,15 +66,14 @@ func (r *topicRows) follow(m *migration) map[schema.Name][]core.Change {
 			all[name] = m.changesOf(name)
 		}
 		switch {
-		case !exists && hadRows && orphan < 0:
-			r.orphaned = append(r.orphaned[max(len(r.orphaned)+1-orphanedMax, 0):], name.String())
-		case exists && orphan >= 0:
+		case !exists && hadRows:
+			r.orphan(name)
+		case exists && r.adopt(name):
 			kind := core.TableEmptied
 			if hasRows {
 				kind = core.RowsRemoved
 			}
 			all[name] = append(all[name], kind.Because("another table has taken its name"))
-			r.orphaned = slices.Delete(r.orphaned, orphan, orphan+1)
 		}
 	}
 	return all
