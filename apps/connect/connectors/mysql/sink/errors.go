@@ -3,8 +3,11 @@ package sink
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+
+	protocol "github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/troupe-broker/troupe/apps/connect/connectors/mysql"
 	"github.com/troupe-broker/troupe/apps/connect/database/dbsink"
@@ -46,6 +49,12 @@ func (db *database) IsRefusal(err error) bool {
 	return db.IsBadRow(err) || errors.Is(err, errIrrevocable)
 }
 
+// quotedValue matches the value in a message of the server, which logs must not show. The server
+// cuts a long value, and can cut the message too.
+var quotedValue = regexp.MustCompile(`(?s)^([^']*(?:entry|value:?|string:?)) '(?:.*'( (?:for|from) .*)|.*)$`)
+
+func withoutValue(message string) string { return quotedValue.ReplaceAllString(message, "$1 '...'$2") }
+
 // explain adds the table to the error of a statement, and the remedy if one is known.
 func (db *database) explain(s *shape, err error) error {
 	rights := "SELECT, INSERT, UPDATE"
@@ -54,6 +63,9 @@ func (db *database) explain(s *shape, err error) error {
 		rights = "INSERT"
 	case dbsink.OpDelete, dbsink.OpTruncate:
 		rights = "SELECT, DELETE"
+	}
+	if refusal, is := errors.AsType[*protocol.MyError](err); is {
+		refusal.Message = withoutValue(refusal.Message)
 	}
 	blamed := s.blame(err)
 	switch loose := slices.IndexFunc(s.key(), s.comparesBytes); {

@@ -3,6 +3,7 @@ package sink
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,6 +12,9 @@ import (
 	"github.com/troupe-broker/troupe/apps/connect/database/dbsink"
 )
 
+// quotedValue matches the value in the message of a data exception, which logs must not show.
+var quotedValue = regexp.MustCompile(`(?s)".*"`)
+
 // explain adds the table to the error of a statement, and the remedy if one is known.
 func explain(s *shape, err error) error {
 	if err == nil {
@@ -18,6 +22,9 @@ func explain(s *shape, err error) error {
 	}
 	t := s.table
 	refusal, isServers := errors.AsType[*pgconn.PgError](err)
+	if isServers && strings.HasPrefix(refusal.Code, "22") {
+		refusal.Message = quotedValue.ReplaceAllLiteralString(refusal.Message, `"..."`)
+	}
 	switch {
 	case !isServers:
 	case refusal.Code == noUniqueIndex && len(t.key) > 0:

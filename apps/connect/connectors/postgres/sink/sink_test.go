@@ -38,6 +38,8 @@ func testBadRows(f *fixture) {
 	d.task.Reject = func(_ context.Context, _ *connect.Record, reason error) error { return reason }
 	f.wantError(d.try(numbered(100, 110)...), "check constraint")
 	f.want("SELECT max(n), max(next_offset) FROM t, troupe_connect_offsets", "104|105")
+
+	f.open("u", "table.name.format=t").wantRejected(plain(`{"n":"a \"secret\""}`), `for type integer: "..." (`)
 }
 
 func testOversizedRows(f *fixture) {

@@ -126,7 +126,7 @@ func testCreatedTypes(f *fixture) {
 func testPlainJSON(f *fixture) {
 	d := f.open("t", "auto.create=true", "auto.evolve=true")
 	d.write(plain(`{"n":1,"s":"a","later":null}`), plain(`{"n":1.25,"b":true,"o":{"x":[1]}}`), plain(`{"later":3}`))
-	d.wantRejected(plain(`{"n":"many"}`), "many")
+	d.wantRejected(plain(`{"n":"many"}`), `the column "n"`)
 	d.wantRejected(plain(`[1]`), "no struct")
 	d.wantRejected(plain(`{}`), "no field")
 	f.wantColumns("t", "n numeric, s text, b boolean, o jsonb, later numeric")
