@@ -120,7 +120,7 @@ const (
 	Int64                 // int64
 	Float32               // float64
 	Float64               // float64
-	Money                 // float64
+	Money                 // string of a number
 	Numeric               // string
 	Decimal               // string; numeric.mapping does not apply
 	Text                  // string

@@ -59,8 +59,10 @@ func (m *mapping) typeOf(table string, c Column) (connect.Schema, conversion) {
 		return connect.Schema{Type: connect.TypeInt64}, nil
 	case Float32:
 		return connect.Schema{Type: connect.TypeFloat32}, func(v any) (any, error) { return float32(v.(float64)), nil }
-	case Float64, Money:
+	case Float64:
 		return connect.Schema{Type: connect.TypeFloat64}, nil
+	case Money:
+		return connect.Schema{Type: connect.TypeFloat64}, m.amount(table, c)
 	case Bytes:
 		return connect.Schema{Type: connect.TypeBytes}, nil
 	case Numeric, Decimal:
@@ -75,6 +77,18 @@ func (m *mapping) typeOf(table string, c Column) (connect.Schema, conversion) {
 		return m.timestampType(table, c)
 	}
 	return connect.Schema{Type: connect.TypeString}, nil
+}
+
+// amount returns a conversion that stops at an amount of money that a float64 does not print.
+func (m *mapping) amount(table string, c Column) conversion {
+	return func(v any) (any, error) {
+		f, err := strconv.ParseFloat(v.(string), 64)
+		if err == nil && !convert.PrintsAs(f, 64, v.(string), false) {
+			err = m.losses.Check(connect.Loss{Table: table, Column: c.Name,
+				Cause: "the amount has more digits than a float64", Remedy: "cast the column to numeric in a query"})
+		}
+		return f, err
+	}
 }
 
 // bitsType follows Java, which reads the text of a bit string as a decimal number or as bytes.

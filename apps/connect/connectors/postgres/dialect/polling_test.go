@@ -57,6 +57,9 @@ func testTypes(f *fixture) {
 	if b := f.WantIDs("1", confluent, "mode=bulk", "query=SELECT 1 id, 1.0 n UNION ALL SELECT 2, 'NaN'"); len(b.Skipped) != 1 {
 		f.Errorf("the bad rows are %v", b.Skipped)
 	}
+	f.exec("CREATE TABLE t (id int, sum money); INSERT INTO t VALUES (1, '90071992547409.93')")
+	f.WantStop("t.sum: the amount has more digits", own, "mode=bulk")
+	f.WantIDs("1", own, "mode=bulk", "accept.loss=.*[.]sum")
 }
 
 func testModes(f *fixture) {

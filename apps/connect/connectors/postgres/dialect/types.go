@@ -83,7 +83,7 @@ func (*database) Decode(c *polling.Column, raw []byte) (any, error) {
 	case polling.Float64:
 		return strconv.ParseFloat(string(raw), 64)
 	case polling.Money:
-		return parseMoney(string(raw), c.Scale)
+		return moneyNumber(string(raw), c.Scale), nil
 	case polling.Bytes:
 		return hex.AppendDecode([]byte{}, bytes.TrimPrefix(raw, []byte(`\x`)))
 	case polling.Date, polling.Timestamp:
@@ -94,13 +94,13 @@ func (*database) Decode(c *polling.Column, raw []byte) (any, error) {
 	return string(raw), nil
 }
 
-// parseMoney reads only the digits and the sign, since the rest depends on the locale.
-func parseMoney(text string, scale int) (float64, error) {
+// moneyNumber reads only the digits and the sign, since the rest depends on the locale.
+func moneyNumber(text string, scale int) string {
 	digits := strings.Join(strings.FieldsFunc(text, func(r rune) bool { return r < '0' || r > '9' }), "")
 	if strings.ContainsAny(text, "-(") {
 		digits = "-" + digits
 	}
-	return strconv.ParseFloat(digits+"e-"+strconv.Itoa(scale), 64)
+	return digits + "e-" + strconv.Itoa(scale)
 }
 
 // parseTimestamp reads a date in the ISO style, perhaps with a time and an offset.
