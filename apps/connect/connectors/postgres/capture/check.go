@@ -45,7 +45,8 @@ func check(ctx context.Context, t *connect.Task) error {
 		if err != nil {
 			return err
 		}
-		errs := slices.Concat(d.checkServer(ctx, p), d.checkMasks(ctx, l), d.checkTables(l, losses), d.checkKeys(l))
+		errs := slices.Concat(d.checkServer(ctx, p), d.checkColumns(ctx, l), d.checkTables(l, losses),
+			d.checkKeys(l))
 		if d.behavior.acceptsForeignReader && !strings.HasPrefix(s.application, "troupe ") {
 			s.process = 0
 		}
@@ -101,10 +102,13 @@ func (o *options) checkTables(l *listing, losses []connect.Loss) (errs []error) 
 	return errs
 }
 
-// checkMasks refuses masks and exclusions that would let a value through.
-func (d *database) checkMasks(ctx context.Context, l *listing) (errs []error) {
+// checkColumns refuses masks and exclusions that would let a value through, and columns of the
+// user's own types that events would lack.
+func (d *database) checkColumns(ctx context.Context, l *listing) (errs []error) {
+	mayOmit := d.Text("other.types.mode") == "debezium" && !d.Has("include.unknown.datatypes")
 	for _, t := range sorted(l.captured) {
-		if len(d.nextExclusions(nil, t.names, t.catalogTable)) == 0 {
+		hasOwnType := slices.ContainsFunc(t.attributes, func(a attribute) bool { return a.Type >= firstUserOID })
+		if (!mayOmit || !hasOwnType) && len(d.nextExclusions(nil, t.names, t.catalogTable)) == 0 {
 			continue
 		}
 		columns, err := d.readColumns(ctx, t.OID, t.hasGenerated)

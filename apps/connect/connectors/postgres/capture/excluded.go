@@ -159,6 +159,10 @@ func (d *database) chooseFields(ctx context.Context, t *table, known exclusions)
 			t.Findings = append(t.Findings, core.Finding{Detail: core.DerivedColumns, Subject: name})
 		case c.Codec.IsOmitted:
 			t.Findings = append(t.Findings, core.Finding{Detail: core.UnknownTypes, Subject: name})
+			err = cmp.Or(err, d.Losses.Check(connect.Loss{Table: t.String(), Column: c.Name,
+				Cause:   "Debezium's events have no form for its type, so the column would be left out",
+				Remedy:  "set other.types.mode=text or include.unknown.datatypes=true",
+				Consent: "include.unknown.datatypes=false"}))
 		default:
 			t.allowed = append(t.allowed, i)
 		}
