@@ -184,7 +184,9 @@ func (b builder) pipeline() Pipeline {
 	}
 	transforms := b.named("transforms")
 	for _, name := range b.config.List("transforms") {
-		p.transforms = append(p.transforms, b.transform("transforms."+name+".", maps.Clone(transforms[name]), predicates))
+		settings := maps.Clone(transforms[name])
+		keepEmptyArrays(settings, p.value)
+		p.transforms = append(p.transforms, b.transform("transforms."+name+".", settings, predicates))
 	}
 	return p
 }

@@ -20,28 +20,48 @@ type expander struct {
 	// schemas has the schema of each shape.
 	schemas map[string]*connect.Schema
 	shape   []byte
+	// mayOmitArrays is set if the user has chosen what becomes of empty arrays.
+	mayOmitArrays bool
 }
+
+const emptyArraySetting = "table.json.payload.empty.array.behavior"
+
+// The losses of an expansion, without their table and column.
+var (
+	lossRounded = connect.Loss{Cause: "a number in the payload has more digits than a float64",
+		Remedy: "turn table.expand.json.payload off and use StringConverter"}
+	lossEmptyArray = connect.Loss{Cause: "an empty array in the payload would be left out",
+		Remedy: "set the transform's " + emptyArraySetting + "=optional_string"}
+)
 
 func newExpander(c connect.Config) *expander {
-	return &expander{name: trimmed(c, "table.field.event.payload"), schemas: map[string]*connect.Schema{}, inference: inference{
-		keepsNulls:       c.Text("table.json.payload.null.behavior") != "ignore",
-		keepsEmptyArrays: c.Text("table.json.payload.empty.array.behavior") != "ignore"}}
+	return &expander{name: trimmed(c, "table.field.event.payload"), schemas: map[string]*connect.Schema{},
+		mayOmitArrays: c.Has(emptyArraySetting), inference: inference{
+			keepsNulls:       c.Text("table.json.payload.null.behavior") != "ignore",
+			keepsEmptyArrays: c.Text(emptyArraySetting) != "ignore"}}
 }
 
-// expand returns a document with its schema. Its errors quote nothing from the document.
-func (e *expander) expand(json string) (connect.Data, error) {
+// expand returns a document with its schema, and what it has lost. Its errors quote nothing from
+// the document.
+func (e *expander) expand(json string) (_ connect.Data, losses []connect.Loss, _ error) {
 	document, err := convert.ParseJSON([]byte(json))
 	if err != nil || json[0] != '{' {
-		return connect.Data{}, errors.New("it is not a JSON object")
+		return connect.Data{}, nil, errors.New("it is not a JSON object")
 	}
 	schema, err := e.schemaOf(document)
 	if err != nil {
-		return connect.Data{}, err
+		return connect.Data{}, nil, err
 	}
 	const spareFields = 1 << 20
 	f := filler{fieldsLeft: spareFields + len(json)}
 	value := f.fill(schema, document)
-	return connect.Data{Schema: schema, Value: value}, f.err
+	if f.hasRounded {
+		losses = append(losses, lossRounded)
+	}
+	if f.hasOmittedArray && !e.mayOmitArrays {
+		losses = append(losses, lossEmptyArray)
+	}
+	return connect.Data{Schema: schema, Value: value}, losses, f.err
 }
 
 func (e *expander) schemaOf(document any) (*connect.Schema, error) {
@@ -92,6 +112,8 @@ type filler struct {
 	// fieldsLeft bounds the work: each object in an array gets the fields of all the others.
 	fieldsLeft int
 	err        error
+
+	hasRounded, hasOmittedArray bool
 }
 
 func (f *filler) fill(s *connect.Schema, value any) any {
@@ -118,6 +140,7 @@ func (f *filler) float(number string) float64 {
 	if err != nil || n != 0 && !strings.ContainsAny(number, ".eE") {
 		f.err = errors.New("a number is too large")
 	}
+	f.hasRounded = f.hasRounded || !convert.IsFloatText(number, n, 64)
 	return n
 }
 
@@ -137,6 +160,8 @@ func (f *filler) fillStruct(s *connect.Schema, object connect.Map) any {
 		if i >= 0 {
 			values[i] = f.fill(s.Fields[i].Schema, member.Value)
 			next = i + 1
+		} else {
+			f.hasOmittedArray = true // a schema lacks only nulls and empty arrays
 		}
 	}
 	return &connect.Struct{Schema: s, Values: values}

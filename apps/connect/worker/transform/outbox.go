@@ -29,8 +29,8 @@ func eventRouter() *class {
 		{Name: "table.expand.json.payload", Kind: connect.Boolean, Default: "false", Doc: "Whether a JSON payload becomes a struct instead of a string."},
 		{Name: "table.json.payload.null.behavior", Default: "ignore", Choices: []string{"ignore", "optional_bytes"},
 			Doc: "Whether an expanded payload omits or keeps null fields."},
-		{Name: "table.json.payload.empty.array.behavior", Default: "ignore", Choices: []string{"ignore", "optional_string"},
-			Doc: "Whether an expanded payload omits or keeps empty arrays."},
+		{Name: emptyArraySetting, Default: "ignore", Choices: []string{"ignore", "optional_string"},
+			Doc: "Whether an expanded payload omits or keeps empty arrays. JsonConverter keeps them by default."},
 		{Name: "field.name.adjustment.mode", Default: "none", Refusal: "set the converter's scrub.invalid.names=true to adjust the names in a payload"},
 		{Name: "route.by.field", Default: "aggregatetype", Doc: "The column that chooses the topic."},
 		{Name: "route.topic.regex", Default: "(?<routedByValue>.*)", Doc: "A regular expression for that column's value."},
@@ -115,7 +115,7 @@ func (o *outboxRouter) route(r *connect.Record, row outboxRow) error {
 	headers, headersErr := row.appendHeaders(r.Headers)
 	partition, partitionErr := row.partitionNumber()
 	at, timeErr := eventTime(r, row.column(row.time))
-	value, valueErr := o.value(row, route)
+	value, valueErr := o.value(r.Topic, row, route)
 	key, keyErr := o.key(r.Topic, row)
 	if err := cmp.Or(headersErr, partitionErr, timeErr, valueErr, keyErr); err != nil {
 		return err
@@ -141,14 +141,17 @@ func (o *outboxRouter) key(topic string, row outboxRow) (connect.Data, error) {
 		Cause: "the key is null, and would become the column's default", Remedy: "drop that default"})
 }
 
-func (o *outboxRouter) value(row outboxRow, route string) (connect.Data, error) {
+func (o *outboxRouter) value(topic string, row outboxRow, route string) (connect.Data, error) {
 	payload := row.column(row.payload)
 	json, isText := payload.Value.(string)
 	if o.makesTombstone && (payload.Value == nil || isText && strings.TrimSpace(json) == "") {
 		return connect.Data{}, nil
 	}
 	if isText && o.expander != nil {
-		if expanded, err := o.expander.expand(json); err == nil {
+		if expanded, losses, err := o.expander.expand(json); err == nil {
+			if err := o.checkLosses(losses, topic, row.schema.Fields[row.payload].Name); err != nil {
+				return connect.Data{}, err
+			}
 			payload = expanded
 		} else if o.unexpanded.add() {
 			o.log.Warn("an outbox payload cannot be expanded and stays a string", "route", route, "err", err, "count", o.unexpanded)
@@ -164,6 +167,17 @@ func (o *outboxRouter) value(row outboxRow, route string) (connect.Data, error) 
 		values = append(values, row.values[p.index])
 	}
 	return connect.Data{Schema: schema, Value: &connect.Struct{Schema: schema, Values: values}}, err
+}
+
+func (o *outboxRouter) checkLosses(losses []connect.Loss, topic, column string) error {
+	for _, loss := range losses {
+		loss.Table = topic
+		loss.Column = column
+		if err := o.losses.Check(loss); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // eventTime returns the time in a column or, if that is null, the time of the capture.

@@ -64,7 +64,7 @@ func TestOutboxColumnsChooseTimePartitionAndVersion(t *testing.T) {
 
 func TestOutboxPayloadsAreExpandedAsByDebezium(t *testing.T) {
 	examples := []example{
-		{expanded, outboxEvent("c", `{"a":1,"n":null,"e":[],"b":3000000000,"c":{"d":1.50}}`),
+		{expanded + emptyArraySetting + "=ignore", outboxEvent("c", `{"a":1,"n":null,"e":[],"b":3000000000,"c":{"d":1.50}}`),
 			routed + `payload(a:int32? b:int64? c:payload.c(d:float64?)?)? {"a":1,"b":3000000000,"c":{"d":1.5}}`},
 		{expanded, outboxEvent("c", `{"a":[{"x":1},{"y":true,"x":2}]}`),
 			routed + `payload(a:[payload.a(x:int32? y:boolean?)]?)? {"a":[{"x":1,"y":null},{"x":2,"y":true}]}`},
@@ -80,6 +80,19 @@ func TestOutboxPayloadsAreExpandedAsByDebezium(t *testing.T) {
 		examples = append(examples, example{expanded, outboxEvent("c", json), fmt.Sprintf("%sstring %q", routed, json)})
 	}
 	check(t, examples)
+}
+
+func TestExpansionStopsBeforeItChangesAPayload(t *testing.T) {
+	long, empty := outboxEvent("c", `{"a":[{"sum":12345678901234567.89}]}`), outboxEvent("c", `{"a":{"e":[]},"b":1}`)
+	check(t, []example{
+		{expanded, long, "error: shop.orders.payload: a number in the payload has more digits"},
+		{expanded + "accept.loss=shop.orders.payload", long,
+			routed + `payload(a:[payload.a(sum:float64?)?]?)? {"a":[{"sum":1.2345678901234568E16}]}`},
+		{expanded, outboxEvent("c", `{"a":0.10000000000000001,"b":19.900000000000000000,"c":0.0}`),
+			routed + `payload(a:float64? b:float64? c:float64?)? {"a":0.1,"b":19.9,"c":0.0}`},
+		{expanded, empty, "error: shop.orders.payload: an empty array in the payload would be left out"},
+		{expanded, outboxEvent("c", `{"n":null,"b":1}`), routed + `payload(b:int32?)? {"b":1}`},
+	})
 }
 
 func TestOnlyPayloadsOfOneShapeShareASchema(t *testing.T) {

@@ -64,11 +64,16 @@ func build[T any](classes []*connect.Class[T], line string, isSink bool) (made T
 		values[name] = value
 	}
 	c := classes[slices.IndexFunc(classes, func(c *connect.Class[T]) bool { return strings.HasSuffix("."+c.Name, "."+words[0]) })]
-	config, err := connect.NewConfig(c.Settings, values)
+	config, err := connect.NewConfig(append(slices.Clip(c.Settings), connect.Setting{Name: "accept.loss"}), values)
 	if err != nil {
 		return made, err
 	}
-	return c.New(connect.Use{Config: config, IsSink: isSink, IsJava: c.Name == words[0], Log: slog.New(slog.DiscardHandler)})
+	losses, err := connect.NewLosses(config)
+	if err != nil {
+		return made, err
+	}
+	return c.New(connect.Use{Config: config, IsSink: isSink, IsJava: c.Name == words[0], Losses: losses,
+		Log: slog.New(slog.DiscardHandler)})
 }
 
 // show returns the value, after the parts in which a record differs from that of newRecord.

@@ -21,7 +21,8 @@ func timestampConverter() []*class {
 		{Name: "unix.precision", Default: "milliseconds", Choices: []string{"seconds", "milliseconds", "microseconds", "nanoseconds"},
 			Doc: "The unit of integers that are read and written."},
 	}, func(u connect.Use) (_ edit, err error) {
-		c := timeConverter{target: u.Config.Text("target.type"), precision: u.Config.Text("unix.precision")}
+		c := timeConverter{target: u.Config.Text("target.type"), precision: u.Config.Text("unix.precision"),
+			hasPrecision: u.Config.Has("unix.precision"), isKey: u.IsKey, losses: u.Losses}
 		if format := trimmed(u.Config, "format"); format != "" {
 			c.format, err = datepattern.Parse(format)
 		} else if c.target == "string" {
@@ -31,15 +32,25 @@ func timestampConverter() []*class {
 			return nil, connect.Invalid("format", "%v", err)
 		}
 		if field := trimmed(u.Config, "field"); field != "" {
-			return c.editField(field, u.IsKey), nil
+			return c.editField(field), nil
 		}
-		return convertWhole(conversion{c.schema, c.convert}), nil
+		convert := convertWhole(conversion{c.schema, c.convert})
+		return func(r *connect.Record, d connect.Data) (connect.Data, error) {
+			if err := c.checkDigits(r.Topic, "", d); err != nil {
+				return d, err
+			}
+			return convert(r, d)
+		}, nil
 	})
 }
 
 type timeConverter struct {
 	target    string
 	precision string
+	// hasPrecision is set if the user has written unix.precision.
+	hasPrecision bool
+	isKey        bool
+	losses       *connect.Losses
 	// format is nil if there is none.
 	format *datepattern.Pattern
 	// unit is that of the field's header, or empty.
@@ -47,7 +58,7 @@ type timeConverter struct {
 }
 
 // editField converts a field. That of a value is read in the unit of its header, which then goes.
-func (c timeConverter) editField(field string, isKey bool) edit {
+func (c timeConverter) editField(field string) edit {
 	edits := newMemo(func(unit string) (edit, error) {
 		c := c
 		c.unit = unit
@@ -55,14 +66,44 @@ func (c timeConverter) editField(field string, isKey bool) edit {
 	})
 	return func(r *connect.Record, d connect.Data) (connect.Data, error) {
 		unit := ""
-		if _, has := d.Field(field); has && !isKey {
+		value, has := d.Field(field)
+		if has && !c.isKey {
 			change := cdc.Parse(r)
 			unit = change.Unit(field)
 			cdc.DropUnit(r, field)
 		}
+		if err := c.checkDigits(r.Topic, field, cdc.WithUnit(value, unit)); err != nil {
+			return d, err
+		}
 		convert, _ := edits.get(unit) // it cannot fail
 		return convert(r, d)
 	}
+}
+
+// checkDigits stops at a time that would lose the digits after its milliseconds. A date, a format
+// and a written unit ask for as many digits as they have.
+func (c timeConverter) checkDigits(topic, field string, d connect.Data) error {
+	isChosen := c.target == "Date" || c.target == "string" || (c.target == "unix" && c.hasPrecision)
+	if d.Value == nil || (isChosen && !c.isKey) {
+		return nil
+	}
+	t, err := c.read(d)
+	if err != nil || t.Nanosecond()%1e6 == 0 { // the conversion reports the error
+		return nil
+	}
+	loss := connect.Loss{Table: topic, Column: field, Cause: "the time would be cut to milliseconds"}
+	if !c.isKey {
+		loss.Remedy = "use target.type=string with SSSSSS in its format, " +
+			"or target.type=unix with unix.precision=microseconds"
+	}
+	if isChosen {
+		whole, _ := c.write(t, d.Schema)
+		cut, _ := c.write(t.Truncate(time.Millisecond), d.Schema)
+		if whole == cut {
+			return nil
+		}
+	}
+	return c.losses.Check(loss)
 }
 
 func (c timeConverter) schema(*connect.Schema) *connect.Schema {
@@ -79,7 +120,7 @@ func (c timeConverter) schema(*connect.Schema) *connect.Schema {
 	return &connect.Schema{Type: connect.TypeInt64, Name: connect.TimestampName, Version: 1}
 }
 
-// convert keeps milliseconds, as Java does. Without a schema, a Date or a Time is milliseconds too.
+// convert gives a key only milliseconds, as Java does, since more digits would make it another key.
 func (c timeConverter) convert(d connect.Data) (any, error) {
 	t, err := c.read(cdc.WithUnit(d, c.unit))
 	if err != nil {
@@ -89,18 +130,26 @@ func (c timeConverter) convert(d connect.Data) (any, error) {
 	if t.Year() > yearMax || t.Year() < -yearMax {
 		return nil, errors.New("the time is out of range: check unix.precision")
 	}
+	if c.isKey {
+		t = t.Truncate(time.Millisecond)
+	}
+	return c.write(t, d.Schema)
+}
+
+// write returns a time in the target type. Without a schema, a Date or a Time is milliseconds.
+func (c timeConverter) write(t time.Time, from *connect.Schema) (any, error) {
 	millis := t.UnixMilli()
 	ofDay := (millis%dayMillis + dayMillis) % dayMillis
 	switch {
 	case c.target == "string":
-		return string(c.format.Append(make([]byte, 0, 64), time.UnixMilli(millis).UTC())), nil
+		return string(c.format.Append(make([]byte, 0, 64), t.UTC())), nil
 	case c.target == "unix":
-		return c.unix(millis)
-	case c.target == "Date" && d.Schema != nil:
+		return c.unix(t)
+	case c.target == "Date" && from != nil:
 		return int32((millis - ofDay) / dayMillis), nil
 	case c.target == "Date":
 		return millis - ofDay, nil
-	case c.target == "Time" && d.Schema != nil:
+	case c.target == "Time" && from != nil:
 		return int32(ofDay), nil
 	case c.target == "Time":
 		return ofDay, nil
@@ -108,8 +157,8 @@ func (c timeConverter) convert(d connect.Data) (any, error) {
 	return millis, nil
 }
 
-func (c timeConverter) unix(millis int64) (any, error) {
-	factor := int64(1)
+func (c timeConverter) unix(t time.Time) (any, error) {
+	millis, factor := t.UnixMilli(), int64(1)
 	switch c.precision {
 	case "seconds":
 		return millis / 1000, nil
@@ -118,10 +167,11 @@ func (c timeConverter) unix(millis int64) (any, error) {
 	case "nanoseconds":
 		factor = 1e6
 	}
-	if millis*factor/factor != millis {
+	units := millis*factor + int64(t.Nanosecond()%1e6)*factor/1e6
+	if millis*factor/factor != millis || units < millis*factor {
 		return nil, fmt.Errorf("the time is out of the range of %s", c.precision)
 	}
-	return millis * factor, nil
+	return units, nil
 }
 
 func (c timeConverter) read(d connect.Data) (time.Time, error) {

@@ -87,18 +87,44 @@ func TestTimesAreConverted(t *testing.T) {
 	check(t, []example{
 		{converter + "string format=yyyy-MM-dd'T'HH:mm:ss.SSSXXX", at, `string "2023-11-14T22:13:20.123Z"`},
 		{converter + "unix unix.precision=seconds", at, "int64 1700000000"},
-		{converter + "unix", typed(connect.TypeInt64, "io.debezium.time.MicroTimestamp", int64(1700000000123456)), "int64 1700000000123"},
 		{converter + "Date", at, "Date 19675"},
 		{converter + "Time", at, "Time 80000123"},
 		{converter + "Date", typed(connect.TypeInt64, "", int64(-1)), "Date -1"},
-		{converter + "Timestamp field=t unix.precision=microseconds", structOf("", "t", typed(connect.TypeInt64, "", int64(1234567))),
-			`(t:Timestamp) {"t":1234}`},
+		{converter + "Timestamp field=t unix.precision=microseconds",
+			structOf("", "t", typed(connect.TypeInt64, "", int64(1234000))), `(t:Timestamp) {"t":1234}`},
 		{converter + "Timestamp field=t", structOf("", "t", null(at)), `(t:Timestamp?) {"t":null}`},
 		{converter + "unix field=t format=dd.MM.yyyy", plain(`{"t":"02.01.1970"}`), `{"t":86400000}`},
 		{converter + "Date field=t", plain(`{"t":86400005}`), `{"t":86400000}`},
 		{converter + "unix field=t format=dd.MM.yyyy", plain(`{"t":"30.02.1970"}`), "error: no such day"},
 		{converter + "Date unix.precision=seconds", plain("1700000000123456789"), "error: check unix.precision"},
 		{converter + "unix", connect.String("x"), "error: needs the setting format"},
+	})
+}
+
+func TestConvertedTimesKeepTheirDigitsOrStop(t *testing.T) {
+	const converter, cut = "TimestampConverter$Value target.type=", "the time would be cut to milliseconds"
+	at := typed(connect.TypeInt64, "io.debezium.time.MicroTimestamp", int64(1700000000123456))
+	check(t, []example{
+		{converter + "string format=HH:mm:ss.SSSSSS", at, `string "22:13:20.123456"`},
+		{converter + "string format=HH:mm:ss.SSS", at, `string "22:13:20.123"`},
+		{converter + "unix unix.precision=nanoseconds", at, "int64 1700000000123456000"},
+		{converter + "unix unix.precision=microseconds", plain("-1001"), "-1001"},
+		{converter + "unix unix.precision=microseconds format=yyyy-MM-dd'T'HH:mm:ss.SSSSSS",
+			connect.String("1970-01-01T00:00:01.000002"), "int64 1000002"},
+		{converter + "unix unix.precision=milliseconds", at, "int64 1700000000123"},
+		{converter + "Date", at, "Date 19675"},
+		{converter + "unix", at, "error: shop.orders: " + cut},
+		{converter + "Time", at, "error: " + cut},
+		{converter + "Timestamp field=t", structOf("", "t", at), "error: shop.orders.t: " + cut},
+		{converter + "Timestamp field=t accept.loss=shop.orders.t", structOf("", "t", at),
+			`(t:Timestamp) {"t":1700000000123}`},
+	})
+
+	const key = "TimestampConverter$Key field=k unix.precision=microseconds target.type="
+	check(t, []example{
+		{key + "unix", plain("1"), "error: shop.orders.k: " + cut},
+		{key + "unix accept.loss=shop.orders.k", plain("1"), `key={"k":0} 1`},
+		{key + "string format=yyyy", plain("1"), `key={"k":"1970"} 1`},
 	})
 }
 
