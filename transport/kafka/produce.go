@@ -435,7 +435,18 @@ func (p *produce) redirectIfMoved(c stage.Context, part *producedPartition) {
 	}
 }
 
+// finish continues when all partitions have their results.
 func (p *produce) finish(c stage.Context) {
+	for i := range p.partitions {
+		if p.hasDoubtfulGap(&p.partitions[i]) {
+			p.confirmGaps(c)
+			return
+		}
+	}
+	p.conclude(c)
+}
+
+func (p *produce) conclude(c stage.Context) {
 	if p.endSpan != nil {
 		p.endSpan(c.Now())
 	}
