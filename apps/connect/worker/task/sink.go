@@ -84,8 +84,7 @@ func runSink(u *run) (err error) {
 		return err
 	}
 	t := &connect.SinkTask{Task: u.task, Checkpoints: s.checkpoints(), Partitions: map[string]int32{},
-		Commit: s.confirm, Verify: s.verify, Reject: s.reject, Publish: s.publish, PrepareTopic: s.prepareTopic,
-		MissDelete: s.missDelete}
+		Commit: s.confirm, Verify: s.verify, Reject: s.reject, Publish: s.publish, PrepareTopic: s.prepareTopic}
 	t.Rewind = s.rewind
 	t.OrderKeys = s.orderKeys
 	t.OtherSinks = s.otherSinks
@@ -248,9 +247,9 @@ func (s *sinkRun) put(reading context.Context, fetches kgo.Fetches) error {
 	defer s.watch.beginCall()()
 	err := s.sink.Put(s.work, s.records)
 	if stop, isStop := errors.AsType[*connect.StopError](err); isStop {
-		err = s.stopAt(stop)
+		return s.stopAt(stop)
 	}
-	return cmp.Or(s.missedDelete, err)
+	return err
 }
 
 // stopAt ends the run in order before a record of the last Put, and takes back those from there on.
