@@ -36,8 +36,10 @@ var javaStops = []allowedStop{
 // hardStops are allowed in hard stories.
 var hardStops = []allowedStop{
 	{"a column has another type", "", `the column "NAME" of type `, retyping},
-	{"a column has another type", "", lossIn + `only one of the value and its column is binary`, retyping},
+	{"a column has another type", "", lossIn + `(only one of the value .* is binary|its column rounds it)`, retyping},
 	{"a table has another key", "", `is not the table's primary key: .* ADD PRIMARY KEY \(.NAME[^\w]`,
+		`ADD PRIMARY KEY|DROP TABLE|RENAME T`},
+	{"a table has another key", "to iceberg", `its key is .*, and .* is \["NAME"`,
 		`ADD PRIMARY KEY|DROP TABLE|RENAME T`},
 	{"a table has no key", "", `\.NAME(/0)?: .*((record|event) has no key|without a key)`,
 		`_pkey|DROP PRIMARY KEY|tag int|AS SELECT`},

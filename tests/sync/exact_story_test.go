@@ -137,11 +137,11 @@ func (s *story) newSession(t *testing.T, source *database, seed uint64) *generat
 	return g
 }
 
-// isLeftOut reports whether a statement has the placeholder in an ordinary story, or removes a
-// row from a polled table.
+// isLeftOut reports whether a statement has the placeholder in an ordinary story, or makes a
+// change that polling cannot see.
 func (s *story) isLeftOut(sql string) bool {
 	has := func(part string) bool { return strings.Contains(sql, part) }
-	if s.route.isPolled && (has("DELETE FROM") || has("SET id =") || has(quote(changeTime)+" =")) {
+	if s.route.isPolled && (has("DELETE FROM") || has("SET id =") || has("RENAME") || has(quote(changeTime)+" =")) {
 		return true
 	}
 	return !s.route.isHard && has(placeholder)
