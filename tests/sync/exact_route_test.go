@@ -200,7 +200,7 @@ func fold(lines []byte, table string) (r result, err error) {
 		var event struct {
 			Op            string
 			Before, After jsonRow
-			Source        struct{ Table string }
+			Source        struct{ Connector, Table string }
 		}
 		if err := json.Unmarshal(line, &event); err != nil {
 			return r, err
@@ -217,7 +217,8 @@ func fold(lines []byte, table string) (r result, err error) {
 		default:
 			id := string(event.After["id"])
 			for name, value := range event.After {
-				if old := rows[id][name]; old != nil && event.Op == "u" && string(value) == `"`+placeholder+`"` {
+				isUnchanged := event.Source.Connector == "postgresql" && string(value) == `"`+placeholder+`"`
+				if old := rows[id][name]; old != nil && event.Op == "u" && isUnchanged {
 					event.After[name] = old
 				}
 			}

@@ -9,15 +9,15 @@ import (
 )
 
 // allowedStop is a stop that a story can cause. Its expressions must match the route, the error,
-// and a statement of the story. In the error, NAME stands for the name of a column, or of a table
+// and a statement of the story. In the error, @ stands for the name of a column, or of a table
 // if whole rows are at stake. The statement can refer to it.
 type allowedStop struct{ cause, route, message, statement string }
 
 const (
-	// retyping gives NAME another type, or its table's name to another table.
-	retyping = `(ALTER|MODIFY|ADD|TO) "NAME"|RENAME TABLE n\d+ TO n|RENAME TO|^CREATE TABLE \w+ \(id int PRIMARY KEY, n`
+	// retyping gives @ another type, or its table's name to another table.
+	retyping = `(ALTER|MODIFY|ADD|TO) "@"|RENAME TABLE n\d+ TO n|RENAME TO|^CREATE TABLE \w+ \(id int PRIMARY KEY, n`
 	// lossIn begins the error of a loss.
-	lossIn = `db\d+[._][\w.]*\.NAME: `
+	lossIn = `db\d+[._][\w.]*\.@: `
 	// endless has the values of PostgreSQL that few formats can hold.
 	endless = `'NaN'|nfinity'|'24:00|'\{\{`
 	// outOfRange has such values of MySQL, and 2 for a boolean.
@@ -27,44 +27,44 @@ const (
 
 // javaStops come from Java's formats, even in an ordinary story.
 var javaStops = []allowedStop{
-	{"Debezium's enum column has other labels", "to mysql, debezium", `the column "NAME" of type enum`,
-		`MODIFY NAME enum|RENAME VALUE`},
+	{"Debezium's enum column has other labels", "to mysql, debezium", `the column "@" of type enum`,
+		`MODIFY @ enum|RENAME VALUE`},
 	{"the registry refuses Debezium's boolean", "capture of m.*(confluent|debezium), Avro",
-		`is incompatible: .*Value\.NAME changes from .*int.* to .*boolean`, `(MODIFY|ADD) "NAME" boolean`},
+		`is incompatible: .*Value\.@ changes from .*int.* to .*boolean`, `(MODIFY|ADD) "@" boolean`},
 }
 
 // hardStops are allowed in hard stories.
 var hardStops = []allowedStop{
-	{"a column has another type", "", `the column "NAME" of type `, retyping},
+	{"a column has another type", "", `the column "@" of type `, retyping},
 	{"a column has another type", "", lossIn + `(only one of the value .* is binary|its column rounds it)`, retyping},
-	{"a table has another key", "", `is not the table's primary key: .* ADD PRIMARY KEY \(.NAME[^\w]`,
+	{"a table has another key", "", `is not the table's primary key: .* ADD PRIMARY KEY \(.@[^\w]`,
 		`ADD PRIMARY KEY|DROP TABLE|RENAME T`},
-	{"a table has another key", "to iceberg", `its key is .*, and .* is \["NAME"`,
+	{"a table has another key", "to iceberg", `its key is .*, and .* is \["@"`,
 		`ADD PRIMARY KEY|DROP TABLE|RENAME T`},
-	{"a table has no key", "", `\.NAME(/0)?: .*((record|event) has no key|without a key)`,
+	{"a table has no key", "", `\.@(/0)?: .*((record|event) has no key|without a key)`,
 		`_pkey|DROP PRIMARY KEY|tag int|AS SELECT`},
-	{"the registry refuses a schema", "Avro", `is incompatible: .* at level BACKWARD: \w+\.NAME (changes|is new)`,
-		`ALTER TABLE .*\bNAME\b|` + retyping},
-	{"the target has no such value", "postgres to mysql", `the column "NAME" of type .*(no finite number|no day or time)`,
+	{"the registry refuses a schema", "Avro", `is incompatible: .* at level BACKWARD: \w+\.@ (changes|is new)`,
+		`ALTER TABLE .*\b@\b|` + retyping},
+	{"the target has no such value", "postgres to mysql", `the column "@" of type .*(no finite number|no day or time)`,
 		endless},
 	{"the target has no such value", "postgres to (mysql|file|iceberg|postgres, confluent)",
 		lossIn + `(an array loses its dimensions|NaN or an infinity becomes null|its field has an approximation)`, endless},
-	{"the source's field has no such value", "polling", `TASK_POLL.*, column "NAME": `, endless + "|" + outOfRange},
+	{"the source's field has no such value", "polling", `TASK_POLL.*, column "@": `, endless + "|" + outOfRange},
 	{"the source's field has no such value", "capture of m", lossIn + `.*set exact.value.headers=true`, outOfRange},
 	{"Java's polling needs a setting", "polling.*(confluent|debezium)",
-		`\.NAME: (its microseconds would be cut|Java's classes leave out a column)`, `timestamp|time\b|int\[\]`},
+		`\.@: (its microseconds would be cut|Java's classes leave out a column)`, `timestamp|time\b|int\[\]`},
 }
 
 // judge returns the outcome of a stop.
 func (s *story) judge(message string) string {
 	statements := strings.Join(s.statements, "\n")
 	for _, a := range slices.Concat(when(s.route.isHard, hardStops, nil), javaStops) {
-		named := regexp.MustCompile(strings.Replace(a.message, "NAME", `(?P<name>[\pL\w ]+)`, 1))
+		named := regexp.MustCompile(strings.Replace(a.message, "@", `(?P<name>[\pL\w ]+)`, 1))
 		found := named.FindStringSubmatch(message)
 		if found == nil || !regexp.MustCompile(a.route).MatchString(s.route.String()) {
 			continue
 		}
-		statement := strings.ReplaceAll(a.statement, "NAME", found[named.SubexpIndex("name")])
+		statement := strings.ReplaceAll(a.statement, "@", found[named.SubexpIndex("name")])
 		if regexp.MustCompile("(?im)" + statement).MatchString(statements) {
 			return "stopped: " + a.cause
 		}
