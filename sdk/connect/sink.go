@@ -83,6 +83,8 @@ type SinkTask struct {
 	ReadBacklog func(ctx context.Context, topic, group string, visit func(value []byte) error) error
 	// LastHeaders returns the headers of the last committed record in the partition of a record.
 	LastHeaders func(ctx context.Context, since *Record) ([]Header, error)
+	// MissDelete is the check behind [SinkTask.Ignore].
+	MissDelete func(r *Record)
 	// OrderKeys is for a sink that keeps one row for each key, and comes before it replaces or deletes
 	// a row for a record of a topic. Put then gets a key's records in their order, also if the key has
 	// moved to another partition. The sink must return the error, which opens the tasks again.
@@ -104,4 +106,14 @@ type NewTopic struct {
 	Name       string
 	Partitions int32
 	Replicas   int16
+}
+
+// Ignore is for a tombstone that the sink leaves out. If the sink has not got the delete event
+// either, that is a [Loss]. Unless the user accepts it, Commit fails, and the task ends after Put.
+//
+// Deprecated: Call [Losses.CheckIgnored], and pass its error to [Stop].
+func (t *SinkTask) Ignore(r *Record) {
+	if r.ReplacesDelete {
+		t.MissDelete(r)
+	}
 }

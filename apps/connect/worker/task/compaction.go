@@ -39,6 +39,14 @@ func (s *sinkRun) checkValues(r *connect.Record, at *place) error {
 	return err
 }
 
+// missDelete is the function MissDelete of the sink's task. The sink goes on with its batch, so the
+// run commits nothing more.
+func (s *sinkRun) missDelete(r *connect.Record) {
+	if err := s.plan.Losses.CheckIgnored(r); err != nil && s.missedDelete == nil {
+		s.missedDelete = atOffset(r.From, r.Offset, err)
+	}
+}
+
 // noteRemoved notes a gap at the first offset of a span that compaction has removed, if any.
 func (s *sinkRun) noteRemoved(p connect.Partition, next, end int64, cause string) error {
 	for next < end {

@@ -29,6 +29,8 @@ type ledger struct {
 	spans   sinkSpans
 	// hasAdvanced is set once a commit has moved an offset. A sink can hold all its records back.
 	hasAdvanced bool
+	// missedDelete is the error for a tombstone that the sink has left out. It fails every commit.
+	missedDelete error
 }
 
 // place is the state of one partition.
@@ -213,6 +215,9 @@ func (l *ledger) confirm(ctx context.Context, c connect.Checkpoints) error {
 
 // commit writes the dead letters so far, and the checkpoints that have changed.
 func (l *ledger) commit(ctx context.Context, c connect.Checkpoints) error {
+	if l.missedDelete != nil {
+		return l.missedDelete
+	}
 	changed := state.GroupOffsets{Group: l.plan.Group, Offsets: map[connect.Partition]state.Progress{}}
 	records := l.letters
 	for p, at := range l.places {

@@ -84,7 +84,8 @@ func runSink(u *run) (err error) {
 		return err
 	}
 	t := &connect.SinkTask{Task: u.task, Checkpoints: s.checkpoints(), Partitions: map[string]int32{},
-		Commit: s.confirm, Verify: s.verify, Reject: s.reject, Publish: s.publish, PrepareTopic: s.prepareTopic}
+		Commit: s.confirm, Verify: s.verify, Reject: s.reject, Publish: s.publish, PrepareTopic: s.prepareTopic,
+		MissDelete: s.missDelete}
 	t.Rewind = s.rewind
 	t.OrderKeys = s.orderKeys
 	t.OtherSinks = s.otherSinks
@@ -247,9 +248,9 @@ func (s *sinkRun) put(reading context.Context, fetches kgo.Fetches) error {
 	defer s.watch.beginCall()()
 	err := s.sink.Put(s.work, s.records)
 	if stop, isStop := errors.AsType[*connect.StopError](err); isStop {
-		return s.stopAt(stop)
+		err = s.stopAt(stop)
 	}
-	return err
+	return cmp.Or(s.missedDelete, err)
 }
 
 // stopAt ends the run in order before a record of the last Put, and takes back those from there on.
