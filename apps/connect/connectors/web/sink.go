@@ -131,7 +131,8 @@ func (s *sink) put(ctx context.Context, records []connect.Record) error {
 }
 
 func (s *sink) checkLosses(r *connect.Record) error {
-	if r.Value.Value == nil && !s.Config.Has("behavior.on.null.values") { // the default ignores it
+	const onNull = "behavior.on.null.values"
+	if r.Value.Value == nil && !s.Config.Has(onNull) && s.Config.Text(onNull) == "ignore" {
 		return s.Losses.CheckIgnored(r)
 	}
 	return headerless.Check(&s.Task, r)
