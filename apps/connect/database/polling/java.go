@@ -59,7 +59,7 @@ func javaClasses(properties []string) []connect.JavaClass {
 
 // javaDefaults adds the defaults that both classes have.
 func javaDefaults(own map[string]string) map[string]string {
-	maps.Copy(own, map[string]string{"incrementing.initial": "-1", "other.columns": "skip",
+	maps.Copy(own, map[string]string{"incrementing.initial": "-1", "other.columns": "skip", "optional.fields": "false",
 		"date.calendar.system": "LEGACY", "timestamp.granularity": "connect_logical"})
 	return own
 }

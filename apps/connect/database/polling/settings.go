@@ -115,7 +115,7 @@ func isAllOptional(c connect.Config) bool {
 	if c.Text("optional.fields") != "" {
 		return c.Bool("optional.fields")
 	}
-	return c.JavaClass() == "" && c.Has("value.converter.schema.registry.url")
+	return c.Has("value.converter.schema.registry.url")
 }
 
 func (o *options) isBulk() bool { return !o.usesTime && !o.usesCounter }
