@@ -21,6 +21,9 @@ import (
 // noAutoCreation keeps a producer's client from bringing a deleted topic back.
 var noAutoCreation = embed.Set("auto.create.topics.enable", "false")
 
+// agesByTimestamps keeps restored records from counting their age from the restore.
+var agesByTimestamps = embed.Set("safeguards.enable", "false")
+
 type harness struct {
 	*embed.Cluster
 	t      *testing.T

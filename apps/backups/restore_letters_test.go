@@ -98,7 +98,7 @@ func restoreLettersAlone(t *testing.T, h *harness) {
 func TestTheRetentionWarningNamesQueues(t *testing.T) {
 	old := startWithLetter(t, "true")
 	old.create(CreateOptions{})
-	h := startAnother(t)
+	h := startAnother(t, agesByTimestamps)
 	for limit, want := range map[string]string{
 		"retention.ms":    "of jobs, which deletes its records once they are finished by workers; that begins",
 		"retention.bytes": "unfinished jobs of workers become dead letters",

@@ -161,7 +161,7 @@ func TestARestoreKeepsOffsetsAndOutcomes(t *testing.T) {
 }
 
 func TestARestoreOverwritesNothing(t *testing.T) {
-	h := start(t, noAutoCreation)
+	h := start(t, noAutoCreation, agesByTimestamps)
 	h.CreateTopic("t", 1, "retention.ms=3600000")
 	h.CreateTopic("gone", 1)
 	h.write("t", "a", "b")
