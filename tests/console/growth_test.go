@@ -14,5 +14,6 @@ func TestAddingPartitionsNamesWhatDependsOnKeys(t *testing.T) {
 	n := startNode(t, nil, nil)
 	slipCommand(t, n, "topic create t -p 1 -c cleanup.policy=compact", "0 out:")
 	must(t, n.Kafka.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Key: []byte("k")}).FirstErr())
-	newPortClient(t, n.Console).expect(http.StatusOK, "deleted keys", "/add-partitions?topic=t", "partitions=2")
+	c := newPortClient(t, n.Console)
+	c.expect(http.StatusBadRequest, "deleted keys would return", "/add-partitions?topic=t", "partitions=2")
 }
