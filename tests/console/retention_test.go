@@ -126,7 +126,8 @@ func TestAChangeOfRetentionShowsWhatItDeletes(t *testing.T) {
 
 func TestRecordsThatExpireOnArrivalAreReported(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, nil, []string{"safeguards.enable=false"}) // with them, age counts from the arrival
+	// With the safeguards, a record's age counts from its arrival.
+	n := startNode(t, nil, []string{"safeguards.enable=false"})
 	slipCommand(t, n, "topic create t -p 1", "0 out:")
 	producer, inSeconds := n.NewClient(t, kgo.ClientID("meter")), time.UnixMilli(time.Now().Unix())
 	for _, at := range []time.Time{inSeconds, time.Now(), inSeconds} {
