@@ -102,13 +102,13 @@ func (o *options) checkTables(l *listing, losses []connect.Loss) (errs []error) 
 	return errs
 }
 
-// checkColumns refuses masks and exclusions that would let a value through, and columns of the
-// user's own types that events would lack.
+// checkColumns refuses masks and exclusions that would let a value through, and columns that
+// events would lack for their type.
 func (d *database) checkColumns(ctx context.Context, l *listing) (errs []error) {
-	mayOmit := d.Text("other.types.mode") == "debezium" && !d.Has("include.unknown.datatypes")
+	omitsTypes := d.Text("other.types.mode") == "debezium" && !d.Has("include.unknown.datatypes")
 	for _, t := range sorted(l.captured) {
-		hasOwnType := slices.ContainsFunc(t.attributes, func(a attribute) bool { return a.Type >= firstUserOID })
-		if (!mayOmit || !hasOwnType) && len(d.nextExclusions(nil, t.names, t.catalogTable)) == 0 {
+		mayLackColumn := omitsTypes && slices.ContainsFunc(t.attributes, func(a attribute) bool { return d.mayOmit(ctx, a) })
+		if !mayLackColumn && len(d.nextExclusions(nil, t.names, t.catalogTable)) == 0 {
 			continue
 		}
 		columns, err := d.readColumns(ctx, t.OID, t.hasGenerated)
@@ -118,6 +118,16 @@ func (d *database) checkColumns(ctx context.Context, l *listing) (errs []error) 
 		errs = append(errs, err)
 	}
 	return errs
+}
+
+// mayOmit is false if events certainly have a form for a column. Only built-in types are cached, so
+// it looks up no other.
+func (d *database) mayOmit(ctx context.Context, a attribute) bool {
+	if a.Type == 0 || a.Type >= firstUserOID {
+		return a.Type != 0
+	}
+	t, err := d.dataType(ctx, a.Type)
+	return err != nil || d.codec(t, a.Modifier).IsOmitted
 }
 
 // checkKeys refuses names in message.key.columns that their table lacks.

@@ -18,6 +18,9 @@ func testDebeziumsForms(r *rig) {
 		CREATE TABLE a (id int PRIMARY KEY, "a b" text NOT NULL, n int NOT NULL DEFAULT 7, twice int GENERATED ALWAYS AS (2 * n) STORED, p pair);
 		INSERT INTO a VALUES (1, 'x'); CREATE TABLE b (n int UNIQUE); INSERT INTO b VALUES (1)`)
 	r.contains(check(r.Context(), r.task()), "public.a.p: Debezium's events have no form for its type")
+	r.exec("CREATE TABLE c (id int PRIMARY KEY, at pg_lsn)")
+	r.contains(check(r.Context(), r.task()), "public.c.at: Debezium's events have no form for its type")
+	r.exec("DROP TABLE c")
 	r.start("tombstones.on.delete=false", "field.name.adjustment.mode=avro", "include.unknown.datatypes=false")
 	r.expect(r.drain(), "a r {id:1} null {id:1,a_b:x,n:7,twice:14}", "b r {n:1} null {n:1}")
 	r.contains(r.detail("unknown types"), "public.a.p")
