@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"errors"
+	"io/fs"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -403,6 +404,9 @@ func (k *connection) readFailed(c stage.Context, p *session.Partition, err error
 			return message.NotLeaderOrFollower // every client tries again, and the next view knows more
 		}
 		return message.OffsetOutOfRange
+	}
+	if errors.Is(err, fs.ErrClosed) {
+		return message.KafkaStorageError // the view is older than a compaction, and clients try again
 	}
 	if why := err.Error(); k.fetchState.lastDamage != why {
 		k.fetchState.lastDamage = why
