@@ -109,10 +109,10 @@ func (w *writer) copyAll(ctx context.Context, p *plan, chunks <-chan chunk) (res
 	for err == nil {
 		result = Result{state.Records - before, state.Records, state.Skipped, state.Routing.Partitioner}
 		w.options.Progress(p.progress())
+		if stop != nil {
+			w.awaitMarkers(ctx)
+		}
 		if errors.Is(stop, errComplete) {
-			waiting, cancel := w.options.bound(ctx)
-			w.producer.AwaitMarkers(waiting) // the user's next command may read the target
-			cancel()
 			return result, nil
 		} else if errors.Is(stop, errLargeRecord) {
 			return result, stop
@@ -268,4 +268,16 @@ func (w *writer) warnOfLosses(state *checkpoint) {
 		o.warnf("%s may soon delete %s older than its retention.ms, unless Troupe's safeguards count from the arrival",
 			w.target.name, text.Plural(count, "record"))
 	}
+}
+
+// awaitMarkers lets the user's next command see what was copied. It also waits after an
+// interruption, but briefly.
+func (w *writer) awaitMarkers(ctx context.Context) {
+	waiting, cancel := w.options.bound(ctx)
+	defer cancel()
+	if ctx.Err() != nil {
+		waiting, cancel = context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+	}
+	w.producer.AwaitMarkers(waiting)
 }
