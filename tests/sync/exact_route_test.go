@@ -113,7 +113,7 @@ func (r route) sinkSettings(source, target *database) []string {
 	return add("auto.create=true auto.evolve=true", "insert.mode=upsert pk.mode=record_value pk.fields=id", "")
 }
 
-// locate tells a target where its sink puts the tables of a source, and in which form.
+// locate sets the names under which the copies of a source's tables are read, and their decoder.
 func (r route) locate(source, target *database) {
 	from := target.from
 	target.from = func(table string) string {

@@ -13,7 +13,18 @@ import (
 )
 
 func settings() []connect.Setting {
-	all := []connect.Setting{
+	all := slices.Concat(tableSettings(), writeSettings())
+	for _, name := range strings.Fields(`max.retries retry.backoff.ms connection.attempts connection.backoff.ms connection.pool.*
+		connection.provider connection.restart.on.errors flush.max.retries flush.retry.delay.ms use.reduction.buffer table.types
+		hibernate.dialect hibernate.c3p0.* dialect.postgres.unnest.insert.enabled trim.sensitive.log`) {
+		all = append(all, connect.Setting{Name: name, IsIgnored: true})
+	}
+	return all
+}
+
+// tableSettings say which tables, rows and columns a record reaches.
+func tableSettings() []connect.Setting {
+	return []connect.Setting{
 		{Name: "connection.url", IsRequired: true, Doc: "jdbc:postgresql://HOST:PORT/DATABASE, or the same with mysql or mariadb."},
 		{Name: "connection.user", Aliases: []string{"connection.username"}, Doc: "The user of the database."},
 		{Name: "connection.password", Kind: connect.Password, Doc: "The user's password."},
@@ -45,6 +56,12 @@ func settings() []connect.Setting {
 		{Name: "quote.sql.identifiers", Choices: []string{"always", "never"}, Doc: "With never, names are turned into lower case."},
 		{Name: "quote.identifiers", Kind: connect.Boolean,
 			Doc: "With false, names are turned into lower case. That is the default of Debezium's class."},
+	}
+}
+
+// writeSettings say how values are converted and written.
+func writeSettings() []connect.Setting {
+	return []connect.Setting{
 		{Name: "decimal.handling.mode", Choices: []string{"precise", "string", "double"},
 			Doc: "The source's setting, for change events without schemas."},
 		{Name: cdc.TimeMode, Choices: []string{"adaptive", "adaptive_time_microseconds", "connect", "microseconds", "nanoseconds", "isostring"},
@@ -79,12 +96,6 @@ func settings() []connect.Setting {
 		{Name: "timestamp.precision.mode", Default: "microseconds", Choices: []string{"microseconds", "nanoseconds"},
 			Doc: "The unit of the fields in timestamp.fields.list."},
 	}
-	for _, name := range strings.Fields(`max.retries retry.backoff.ms connection.attempts connection.backoff.ms connection.pool.*
-		connection.provider connection.restart.on.errors flush.max.retries flush.retry.delay.ms use.reduction.buffer table.types
-		hibernate.dialect hibernate.c3p0.* dialect.postgres.unnest.insert.enabled trim.sensitive.log`) {
-		all = append(all, connect.Setting{Name: name, IsIgnored: true})
-	}
-	return all
 }
 
 // Options are the settings in the form that the sink uses. An empty text is a setting not given.
