@@ -3,6 +3,7 @@
 package memory_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -198,12 +199,16 @@ func poll(n *node, client *kgo.Client) []*kgo.Record {
 	n.t.Helper()
 	ctx, cancel := context.WithTimeout(n.t.Context(), patience)
 	defer cancel()
+	var last error
 	for {
 		fetches := client.PollFetches(ctx)
 		if fetches.NumRecords() > 0 {
 			return fetches.Records()
+		} else if ctx.Err() != nil {
+			n.logMemory()
+			n.t.Fatalf("no record of %v arrives; the last error is %v", client.GetConsumeTopics(), last)
 		}
-		must(n.t, ctx.Err())
+		last = cmp.Or(fetches.Err(), last)
 	}
 }
 

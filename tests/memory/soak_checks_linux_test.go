@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"time"
 
@@ -110,4 +111,17 @@ func (s *soak) checkBackgroundWork() {
 		starts.Each(func(o kadm.ListedOffset) { isTiered = isTiered || o.Offset > 0 })
 		return isTiered
 	})
+}
+
+// checkReturnedMemory checks that responses hold nothing once their clients are gone. A leak would
+// keep later readers waiting for ever.
+func (s *soak) checkReturnedMemory() {
+	for _, share := range []string{"responses", "remote_responses"} {
+		wait.For(s.t, patience, "an empty share of "+share, func() error {
+			if bytes := s.metric(`troupe_memory_share_bytes{share="` + share + `"}`); bytes != 0 {
+				return fmt.Errorf("it holds %.0f bytes", bytes)
+			}
+			return nil
+		})
+	}
 }

@@ -144,6 +144,8 @@ func runSoak(t *testing.T, limitMiB int, seed uint64) {
 	for _, p := range programs {
 		p.checkPeak("at the end")
 	}
+	endRounds()
+	s.checkReturnedMemory()
 }
 
 func (s *soak) createTopics() {
@@ -196,10 +198,14 @@ func (s *soak) logShares() {
 	}
 	descriptors, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", s.PID()))
 	s.t.Logf("%d connections are drawn, and the node has %d descriptors", s.connections, len(descriptors))
-	all := s.metrics()
+	s.logMemory()
+}
+
+func (n *node) logMemory() {
+	all := n.metrics()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if strings.HasPrefix(name, "troupe_memory_") && !strings.Contains(name, "_max_") && all[name] > 0 {
-			s.t.Logf("%s %.0f", name, all[name])
+			n.t.Logf("%s %.0f", name, all[name])
 		}
 	}
 }
