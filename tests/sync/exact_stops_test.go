@@ -53,6 +53,7 @@ var hardStops = []allowedStop{
 	{"the source's field has no such value", "capture of m", lossIn + `.*set exact.value.headers=true`, outOfRange},
 	{"Java's polling needs a setting", "polling.*(confluent|debezium)",
 		`\.@: (its microseconds would be cut|Java's classes leave out a column)`, `timestamp|time\b|int\[\]`},
+	{"Java's calendar needs a setting", "polling.*(confluent|debezium)", `\.@: a date before October 1582`, `'0001-`},
 }
 
 // judge returns the outcome of a stop.

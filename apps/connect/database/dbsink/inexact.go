@@ -57,6 +57,9 @@ func (e *Encoding) loseKey(l *connect.Loss) {
 // wall returns the wall-clock time of an instant, and notes if it reads as another instant.
 func (e *Encoding) wall(c jdbc.Calendar, instant time.Time) time.Time {
 	wall := c.Wall(instant)
+	if c.IsJulian(wall) {
+		e.Lose(&jdbc.JulianLoss)
+	}
 	if c.Zone != nil && !c.Instant(wall).Equal(instant) {
 		e.loseKey(lossRepeatedHour)
 	}

@@ -110,6 +110,9 @@ func (e *Encoding) ToWallClock(s *connect.Schema, n int64, isZoned bool) int64 {
 		if v.mayHaveShiftedDates && e.calendar.Wall(midnight).Before(v.dateCalendar.Wall(midnight)) {
 			e.loseKey(lossShiftedDate)
 		}
+		if v.dateCalendar.IsJulian(midnight) {
+			e.Lose(&jdbc.JulianLoss)
+		}
 		return v.dateCalendar.Wall(midnight).Truncate(jdbc.Day).Unix() / daySeconds
 	}
 	return n

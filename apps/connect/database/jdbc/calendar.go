@@ -28,6 +28,12 @@ func CalendarSetting() connect.Setting {
 		Doc: "With LEGACY, dates before October 1582 are Julian, as in java.sql."}
 }
 
+// JulianLoss lacks its table and column. Java's classes count in the legacy calendar, and most other
+// programs do not, so only the user knows which the other end of a topic has.
+var JulianLoss = connect.Loss{Cause: "a date before October 1582 moves by days unless both ends have one calendar",
+	Remedy:  "set date.calendar.system=PROLEPTIC_GREGORIAN unless the other end is Java's JDBC connector",
+	Consent: "date.calendar.system=LEGACY"}
+
 // NewCalendar reads db.timezone and date.calendar.system.
 func NewCalendar(c connect.Config) (Calendar, error) {
 	calendar := Calendar{IsLegacy: c.Text("date.calendar.system") == "LEGACY"}
@@ -53,13 +59,16 @@ func NewCalendar(c connect.Config) (Calendar, error) {
 	return calendar, nil
 }
 
+// IsJulian reports whether the calendar reads a wall-clock time as Julian.
+func (c Calendar) IsJulian(wall time.Time) bool { return c.IsLegacy && wall.Unix() < gregorianStart }
+
 // InUTC returns the calendar without its time zone.
 func (c Calendar) InUTC() Calendar { return Calendar{IsLegacy: c.IsLegacy} }
 
 // Instant returns the instant of a wall-clock time. As in Java, an hour that occurs twice means its
 // second occurrence, and a skipped hour has the offset from before the change.
 func (c Calendar) Instant(wall time.Time) time.Time {
-	if c.IsLegacy && wall.Unix() < gregorianStart {
+	if c.IsJulian(wall) {
 		wall = wall.AddDate(0, 0, julianLag(wall))
 	}
 	if c.Zone == nil {
@@ -74,7 +83,7 @@ func (c Calendar) Instant(wall time.Time) time.Time {
 // Wall returns the wall-clock time of an instant.
 func (c Calendar) Wall(instant time.Time) time.Time {
 	wall := instant.UTC().Add(c.offset(instant))
-	if c.IsLegacy && wall.Unix() < gregorianStart {
+	if c.IsJulian(wall) {
 		return wall.AddDate(0, 0, -julianLag(wall.AddDate(0, 0, -julianLag(wall))))
 	}
 	return wall

@@ -70,11 +70,13 @@ func (m *mapping) typeOf(table string, c Column) (connect.Schema, conversion) {
 	case Bits:
 		return m.bitsType(c)
 	case Date:
-		return connect.Schema{Type: connect.TypeInt32, Name: connect.DateName, Version: 1}, m.days
+		return connect.Schema{Type: connect.TypeInt32, Name: connect.DateName, Version: 1},
+			m.unlessJulian(table, c, m.days)
 	case Time:
 		return m.timeType(table, c)
 	case Timestamp:
-		return m.timestampType(table, c)
+		schema, convert := m.timestampType(table, c)
+		return schema, m.unlessJulian(table, c, convert)
 	}
 	return connect.Schema{Type: connect.TypeString}, nil
 }
@@ -165,6 +167,24 @@ func (m *mapping) calendarOf(c Column) jdbc.Calendar {
 		return m.calendar.InUTC()
 	}
 	return m.calendar
+}
+
+// unlessJulian returns a conversion that stops at a Julian date, unless the user has chosen those.
+func (m *mapping) unlessJulian(table string, c Column, convert conversion) conversion {
+	if !m.calendar.IsLegacy {
+		return convert
+	}
+	loss := jdbc.JulianLoss
+	loss.Table = table
+	loss.Column = c.Name
+	return func(v any) (any, error) {
+		if t := v.(time.Time); m.calendar.IsJulian(t) && !isInfinite(t) {
+			if err := m.losses.Check(loss); err != nil {
+				return nil, err
+			}
+		}
+		return convert(v)
+	}
 }
 
 // days gives an infinite date the largest or the smallest number.

@@ -79,6 +79,8 @@ func (f *fixture) clockAt(zone string, seconds float64) string {
 func testModes(f *fixture) {
 	f.create("id int AUTO_INCREMENT PRIMARY KEY, at datetime NOT NULL, changed timestamp NULL",
 		"(id, at) VALUES (-5, '1000-01-01'), (1, '2020-01-02'), (2, '2020-01-01')")
+	f.WantStop("at: a date before October 1582", confluent, "mode=bulk")
+	f.Settings = append(f.Settings, "date.calendar.system=LEGACY")
 	f.WantIDs("-5 1 2", confluent, "mode=bulk")
 	f.WantIDs("2", confluent, "mode=bulk", "query.suffix=WHERE t.id > 1")
 	f.WantIDs("2 1 -5", confluent, "mode=bulk", "query=SELECT id FROM t ORDER BY id DESC;")

@@ -24,7 +24,7 @@ func testTypes(f *fixture) {
 		{confluent, "other.columns=skip", `'ok'::mood, '{}'::jsonb, ''::bytea, NULL::uuid, ARRAY[1], '1 day'::interval`,
 			`string "ok";string "{}";bytes "";string null`},
 		{own, "", "ARRAY[1], '1 day'::interval, B'101', '0001-01-01'::date", `string "{1}";string "P1D";string "101";int32Date -719162`},
-		{confluent, "timestamp.granularity=connect_logical",
+		{confluent, "timestamp.granularity=connect_logical date.calendar.system=LEGACY",
 			"'0001-01-01'::date, '24:00'::time, '01:00+02'::timetz, " + at,
 			"int32Date -719164;int32Time 86400000;int32Time 82800000;int64Timestamp 1234"},
 		{own, "", "'infinity'::timestamptz, '0001-12-31 BC'::date, 1.50",
@@ -57,6 +57,12 @@ func testTypes(f *fixture) {
 	if b := f.WantIDs("1", confluent, "mode=bulk", "query=SELECT 1 id, 1.0 n UNION ALL SELECT 2, 'NaN'"); len(b.Skipped) != 1 {
 		f.Errorf("the bad rows are %v", b.Skipped)
 	}
+	for _, kind := range []string{"date", "timestamp"} {
+		old := "query=SELECT 1 id, '0001-01-01'::" + kind + " born"
+		f.WantStop("born: a date before October 1582", confluent, "mode=bulk", old)
+		f.WantIDs("1", confluent, "mode=bulk", old, "date.calendar.system=PROLEPTIC_GREGORIAN")
+	}
+	f.WantIDs("1", confluent, "mode=bulk", "query=SELECT 1 id, '-infinity'::date, '1582-10-15'::date first")
 	f.exec("CREATE TABLE t (id int, sum money); INSERT INTO t VALUES (1, '90071992547409.93')")
 	f.WantStop("t.sum: the amount has more digits", own, "mode=bulk")
 	f.WantIDs("1", own, "mode=bulk", "accept.loss=.*[.]sum")

@@ -77,8 +77,11 @@ func testJavaValues(f *fixture) {
 	f.want("TABLE r", "1.3|0.12345679|1970-01-01 00:00:02|1970-01-01")
 	f.openAs(confluentClass, "strict", "table.name.format=r").wantRejected(precise, "rounded")
 
-	f.openAs(confluentClass, "z", "db.timezone=Asia/Seoul", "timestamp.fields.list=listed").write(flattened("at"+instant, "zoned"+instant,
-		"clock|int32|"+connect.TimeName+"||82800000", "old|int32|"+connect.DateName+"||-719164", `listed|string|||"7"`))
+	old := "old|int32|" + connect.DateName + "||-719164"
+	f.openAs(confluentClass, "julian", "table.name.format=z").wantFailure("before October 1582", flattened(old))
+	f.openAs(confluentClass, "z", "db.timezone=Asia/Seoul", "timestamp.fields.list=listed",
+		"date.calendar.system=LEGACY").write(flattened("at"+instant, "zoned"+instant,
+		"clock|int32|"+connect.TimeName+"||82800000", old, `listed|string|||"7"`))
 	f.want("SELECT at, zoned AT TIME ZONE 'UTC', clock, old, listed FROM z",
 		"1970-01-01 09:00:01.6|1970-01-01 00:00:01.6|08:00:00|0001-01-01|1970-01-01 09:00:00.000007")
 
