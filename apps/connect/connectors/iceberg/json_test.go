@@ -80,12 +80,16 @@ func TestJSONShapes(t *testing.T) {
 	}
 }
 
-func (s jsonShape) test(f *fixture, isBatch bool) {
-	settings := []string{stopping, maintainSetting + "=false"}
+// settings accept the loss of a shape that has one.
+func (s jsonShape) settings() []string {
 	if s.changed != "" {
-		settings = append(settings, accepting+"t.v")
+		return []string{stopping, accepting + "t.v"}
 	}
-	d := f.open(settings...)
+	return []string{stopping}
+}
+
+func (s jsonShape) test(f *fixture, isBatch bool) {
+	d := f.open(append(s.settings(), maintainSetting+"=false")...)
 	for record := range strings.FieldsSeq(s.records) {
 		f.add(record)
 		if !isBatch {

@@ -3,6 +3,7 @@
 package iceberg
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -44,9 +45,10 @@ func TestSparkReadsNewTables(t *testing.T) {
 		ice.Expire(f.T, f.table)
 		d.write(`{"n":10.5}`)
 	}, append(numbered(9, 10, 11), `{"n":10.5}`)...)
+	decimal := regexp.MustCompile(`"\d+\.\d00000`) // Spark's JSON has those as numbers
 	for _, s := range jsonShapes() {
-		if !strings.Contains(s.rows, `.500000`) { // Spark's JSON has decimals as numbers
-			run(s.name, func(f *fixture) { f.open(stopping).write(strings.Fields(s.records)...) },
+		if !decimal.MatchString(s.rows) {
+			run(s.name, func(f *fixture) { f.open(s.settings()...).write(strings.Fields(s.records)...) },
 				strings.Fields(s.rows)...)
 		}
 	}
