@@ -185,6 +185,8 @@ const (
 	tagShortLived
 	tagAwaitsReplicas
 	tagFormerTier
+	tagBlock
+	tagPerson
 )
 
 func (*ClusterRecord) metadataRecord() recordTag         { return tagCluster }

@@ -426,6 +426,8 @@ var newRecordWithFields = map[recordTag]func() MetadataRecord{
 	tagShortLived:        func() MetadataRecord { return new(ShortLivedRecord) },
 	tagAwaitsReplicas:    func() MetadataRecord { return new(AwaitsReplicasRecord) },
 	tagFormerTier:        func() MetadataRecord { return new(FormerTierRecord) },
+	tagBlock:             func() MetadataRecord { return new(BlockRecord) },
+	tagPerson:            func() MetadataRecord { return new(PersonRecord) },
 	tagProbation:         func() MetadataRecord { return new(ProbationRecord) },
 	tagMirrorWithReports: func() MetadataRecord { return &MirrorRecord{Mirror: Mirror{Reports: []string{}}} },
 	tagMirrorWithGroups:  func() MetadataRecord { return &MirrorRecord{Mirror: Mirror{CopiedGroups: []string{}}} },

@@ -42,6 +42,8 @@ func everyRecord() []MetadataRecord {
 			ACLs:        []ACL{{ResourceType: kmsg.ACLResourceTypeGroup, Name: "g", Principal: "User:a"}},
 			MovedGroups: []string{"g", ""}, PromotedTopics: []string{"T"}}, Gone: true},
 		&MirrorRecord{},
+		&BlockRecord{Block{Name: "a", Principals: []string{"User:1"}, Reason: "r", By: "User:b", Millis: 1 << 41}, true},
+		&PersonRecord{Person{Principal: "User:1", Names: []string{"a", "a@example.com"}}},
 		&FormerMirrorRecord{FormerMirror{"m", "c", "{}", []FormerCopy{{id, TopicID{4}}}, MirrorFailedOver,
 			[]ACL{{Name: "g"}}}, true},
 		&MirroredPartitionRecord{MirroredPartition: MirroredPartition{Rewind: Rewind{To: 3, AsideFrom: 9}}},

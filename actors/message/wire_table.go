@@ -37,6 +37,8 @@ var newWireMessage = [...]func() WireMessage{
 	wireUndeleteTopicReplacing:  func() WireMessage { return &UndeleteTopic{Replaces: TopicID{1}} },
 	wireReplicaFetchedOld:       func() WireMessage { return &ReplicaFetched{ArrivedBy: 1} },
 	wireListGroupHolds:          func() WireMessage { return new(ListGroupHolds) },
+	wireAlterBlock:              func() WireMessage { return new(AlterBlock) },
+	wireNotePeople:              func() WireMessage { return new(NotePeople) },
 	wireGroupHoldsListed:        func() WireMessage { return new(GroupHoldsListed) },
 	wireFollowerDiskFull:        func() WireMessage { return new(FollowerDiskFull) },
 	wireDiskRoom:                func() WireMessage { return new(DiskRoom) },

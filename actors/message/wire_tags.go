@@ -140,6 +140,8 @@ const (
 	wireReplicaFetchedOld      // ReplicaFetched where ArrivedBy is set
 	wireListGroupHolds
 	wireGroupHoldsListed
+	wireAlterBlock
+	wireNotePeople
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -154,6 +156,8 @@ func (*FirstFetchesWatched) tag() wireTag     { return wireFirstFetchesWatched }
 func (*GroupStarted) tag() wireTag            { return wireGroupStarted }
 func (*ListGroupHolds) tag() wireTag          { return wireListGroupHolds }
 func (*GroupHoldsListed) tag() wireTag        { return wireGroupHoldsListed }
+func (*AlterBlock) tag() wireTag              { return wireAlterBlock }
+func (*NotePeople) tag() wireTag              { return wireNotePeople }
 func (*TopicUndeleted) tag() wireTag          { return wireTopicUndeleted }
 func (*RefillFetch) tag() wireTag             { return wireRefillFetch }
 func (*RefillFetched) tag() wireTag           { return wireRefillFetched }

@@ -89,6 +89,7 @@ const (
 	NotAllowed            // ACLs apply to the resource, but none allows this
 	NotConfigured         // there is no authorizer
 	OnlySuperUsers        // no rule can allow it
+	Blocked               // a block covers the principal
 )
 
 // Decision is the answer with its reason.
@@ -103,6 +104,8 @@ type Decision struct {
 // allow it.
 func (p *Policy) Decide(img *image.Image, c Client, a Action) Decision {
 	switch {
+	case img.BlockOf(message.Person{Principal: c.Principal}) != nil:
+		return Decision{Reason: Blocked}
 	case p == nil:
 		return Decision{Allowed: true, Reason: NotConfigured}
 	case p.superUsers[c.Principal]:
@@ -132,7 +135,7 @@ const anyName = "hardcode"
 // whether or not it exists. Implied operations do not count.
 func (p *Policy) DecideForAny(img *image.Image, c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceType) Decision {
 	d := p.Decide(img, c, Action{op, kind, anyName})
-	if d.Allowed {
+	if d.Allowed || d.Reason == Blocked {
 		return d
 	}
 	for rule := range img.ACLs() {

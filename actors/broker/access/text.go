@@ -23,6 +23,8 @@ func (d Decision) String() string {
 		return "no rule allows it"
 	case OnlySuperUsers:
 		return "only super.users may act for a super user"
+	case Blocked:
+		return "the user is blocked"
 	case NotConfigured:
 		return "authorizer.class.name is not set"
 	}

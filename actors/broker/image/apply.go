@@ -31,7 +31,10 @@ type Draft struct {
 	// touched are the topics in change.Topics. A topic that was copied in this draft may be changed
 	// in place until Done; nil stands for one that was not copied.
 	touched map[message.TopicID]*Topic
-	copied  struct{ topics, brokers, configs, features, removed, acls, credentials, quotas, tokens, mirrors bool }
+	copied  struct {
+		topics, brokers, configs, features, removed, acls, credentials, quotas, tokens, mirrors bool
+		blocks, blockTerms, people                                                              bool
+	}
 }
 
 // Draft begins a new image.
@@ -102,6 +105,10 @@ func (d *Draft) apply(r message.MetadataRecord) error {
 		d.setQuota(r)
 	case *message.DelegationTokenRecord:
 		d.setDelegationToken(r)
+	case *message.BlockRecord:
+		d.setBlock(r)
+	case *message.PersonRecord:
+		d.setPerson(r)
 	default:
 		return fmt.Errorf("unknown type of record")
 	}

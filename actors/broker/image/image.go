@@ -70,6 +70,9 @@ type Image struct {
 	credentials sorted.Map[*message.SCRAMCredential]
 	// quotas are by the keys of their entities.
 	quotas sorted.Map[*ClientQuota]
+	blocks blocks
+	// people has the readable names of principals.
+	people sorted.Map[[]string]
 	// mirrors are by name.
 	mirrors sorted.Map[*Mirror]
 	// formerMirrors is replaced, never changed.
@@ -179,6 +182,8 @@ func Empty() *Image {
 		tokens:         sorted.NewMap[*message.DelegationToken](),
 		credentials:    sorted.NewMap[*message.SCRAMCredential](),
 		quotas:         sorted.NewMap[*ClientQuota](),
+		blocks:         blocks{sorted.NewMap[*message.Block](), sorted.NewMap[*message.Block]()},
+		people:         sorted.NewMap[[]string](),
 		mirrors:        sorted.NewMap[*Mirror](),
 	}
 }

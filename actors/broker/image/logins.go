@@ -5,14 +5,15 @@ import (
 	"github.com/troupe-broker/troupe/internal/sorted"
 )
 
-// LoginVersion identifies the passwords and delegation tokens of an image.
+// LoginVersion identifies the passwords, delegation tokens and blocks of an image.
 type LoginVersion struct {
 	credentials sorted.Map[*message.SCRAMCredential]
 	tokens      sorted.Map[*message.DelegationToken]
+	blocks      blocks
 }
 
-// LoginVersion returns different versions for two images if a password or a token differs.
-func (i *Image) LoginVersion() LoginVersion { return LoginVersion{i.credentials, i.tokens} }
+// LoginVersion returns different versions for two images if a password, token or block differs.
+func (i *Image) LoginVersion() LoginVersion { return LoginVersion{i.credentials, i.tokens, i.blocks} }
 
 // User identifies a stored user. It outlasts a change of the password, but not a deletion.
 type User struct {

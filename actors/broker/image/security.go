@@ -26,13 +26,14 @@ func (i *Image) ACLs() iter.Seq[*message.ACL] {
 	}
 }
 
-// ACLVersion identifies the rules of an image, without keeping the image in memory.
+// ACLVersion identifies the rules and blocks of an image, without keeping the image in memory.
 type ACLVersion struct {
-	rules sorted.Map[*message.ACL]
+	rules  sorted.Map[*message.ACL]
+	blocks blocks
 }
 
-// ACLVersion returns equal versions for two images if no rule has changed between them.
-func (i *Image) ACLVersion() ACLVersion { return ACLVersion{i.acls} }
+// ACLVersion returns equal versions for two images if no rule or block has changed between them.
+func (i *Image) ACLVersion() ACLVersion { return ACLVersion{i.acls, i.blocks} }
 
 // ACLCount returns the number of rules.
 func (i *Image) ACLCount() int { return i.acls.Len() }
@@ -197,7 +198,7 @@ func (d *Draft) setQuota(r *message.QuotaRecord) {
 	d.image.quotas.Set(r.Entity.Key(), next)
 }
 
-// securityRecords appends the records of ACLs, credentials, client quotas and delegation tokens.
+// securityRecords appends the records of ACLs, credentials, quotas, tokens and blocks.
 func (i *Image) securityRecords(to []message.MetadataRecord) []message.MetadataRecord {
 	for a := range i.ACLs() {
 		to = append(to, &message.ACLRecord{ACL: *a})
@@ -213,5 +214,5 @@ func (i *Image) securityRecords(to []message.MetadataRecord) []message.MetadataR
 	for t := range i.DelegationTokens() {
 		to = append(to, &message.DelegationTokenRecord{DelegationToken: *t})
 	}
-	return to
+	return i.blockRecords(to)
 }

@@ -12,6 +12,7 @@ import (
 var requests = table(
 	decide((*task).admitBroker),
 	decide((*task).allocateProducerIDs),
+	decide((*task).alterBlock),
 	decide((*task).alterClientQuotas),
 	decide((*task).alterConfigs),
 	decide((*task).alterDelegationToken),
@@ -30,6 +31,7 @@ var requests = table(
 	decide((*task).electLeaders),
 	decide((*task).finishRestore),
 	decide((*task).heartbeat),
+	decide((*task).notePeople),
 	decide((*task).reassignPartitions),
 	decide((*task).recordElectionBase),
 	decide((*task).setMirror),

@@ -1,0 +1,100 @@
+package metadata
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/troupe-broker/troupe/actors/message"
+)
+
+// Limits of blocks and of readable names.
+const (
+	blocksMax          = 100_000
+	blockPrincipalsMax = 100
+	peopleMax          = 100_000
+)
+
+// alterBlock sets or lifts a block. Setting one again adds principals, and keeps who has set it.
+func (t *task) alterBlock(m *message.AlterBlock) *message.Results {
+	var p message.Problem
+	switch old := t.image().Block(m.Block.Name); {
+	case t.image().BlockOf(m.Client) != nil:
+		p = refuse(message.ClusterAuthorizationFailed, "%s is blocked.", m.Client.Principal)
+	case !m.Lift:
+		p = t.setBlock(m.Block, old, m.Client)
+	case old == nil:
+		p = refuse(message.ResourceNotFound, "There is no block with this name.")
+	default:
+		t.apply(&message.BlockRecord{Block: message.Block{Name: old.Name}, Gone: true})
+	}
+	return &message.Results{Problems: []message.Problem{p}}
+}
+
+func (t *task) setBlock(b message.Block, old *message.Block, client message.Person) message.Problem {
+	principals := slices.Clone(b.Principals)
+	for p := range t.image().People() {
+		if b.Covers(p) {
+			principals = append(principals, p.Principal)
+		}
+	}
+	if old != nil {
+		principals = append(principals, old.Principals...)
+		b = message.Block{Name: b.Name, Reason: cmp.Or(b.Reason, old.Reason), By: old.By, Millis: old.Millis}
+	}
+	slices.Sort(principals)
+	b.Principals = slices.Compact(principals)
+	switch p := checkBlock(&b); {
+	case p.Code != message.OK:
+		return p
+	case b.Covers(client):
+		return refuse(message.PolicyViolation, "%s", message.BlocksItself)
+	case old == nil && t.image().BlockCount() >= blocksMax:
+		return refuse(message.PolicyViolation, "There are %d blocks already, which is the limit.", blocksMax)
+	}
+	t.apply(&message.BlockRecord{Block: b})
+	return message.Problem{}
+}
+
+// checkBlock refuses a block that is malformed, or that could stop no login. Nodes act under
+// principals of another type than User, so no block stops them.
+func checkBlock(b *message.Block) message.Problem {
+	isMalformed := func(text string) bool { return len(text) > securityNameMax || strings.ContainsRune(text, 0) }
+	isNoUser := func(principal string) bool { return !strings.HasPrefix(principal, message.UserPrefix) }
+	switch user := strings.TrimPrefix(b.Name, message.UserPrefix); {
+	case slices.ContainsFunc(append([]string{b.Name, b.Reason, b.By}, b.Principals...), isMalformed):
+		return refuse(message.InvalidRequest, "The texts of a block have at most %d bytes, and no zero byte.",
+			securityNameMax)
+	case user == "" || user != strings.TrimSpace(user) || slices.ContainsFunc(b.Principals, isNoUser):
+		return refuse(message.InvalidRequest, "A block needs a user's name, without blanks around it.")
+	case user == "*" || strings.HasPrefix(b.Name, message.GroupPrefix):
+		return refuse(message.InvalidRequest, "A block is for one person or service. For many, add an ACL that denies.")
+	case b.Covers(message.Person{Principal: message.UserPrefix + "ANONYMOUS"}):
+		return refuse(message.InvalidRequest, "ANONYMOUS is every client without a login: require one at the listener.")
+	case len(b.Principals) > blockPrincipalsMax:
+		return refuse(message.InvalidRequest, "More than %d users have this name: block them as User:ID.",
+			blockPrincipalsMax)
+	}
+	return message.Problem{}
+}
+
+// notePeople stores readable names, as far as there is room. A block that matches one of the names
+// gets the principal, so that it also holds for the person's other logins and after a rename.
+func (t *task) notePeople(m *message.NotePeople) *message.Results {
+	for _, p := range m.People {
+		stored := t.image().Person(p.Principal).Names
+		if !slices.Equal(stored, p.Names) && (len(stored) > 0 || t.image().PersonCount() < peopleMax) {
+			t.apply(&message.PersonRecord{Person: p})
+		}
+		b := t.image().BlockOf(p)
+		if b == nil || b.Covers(message.Person{Principal: p.Principal}) {
+			continue
+		}
+		next := *b
+		next.Principals = append(slices.Clip(b.Principals), p.Principal)
+		if checkBlock(&next).Code == message.OK {
+			t.apply(&message.BlockRecord{Block: next})
+		}
+	}
+	return &message.Results{Problems: make([]message.Problem, 1)}
+}
