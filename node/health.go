@@ -32,7 +32,7 @@ func (h healthCollector) Describe(to chan<- *prometheus.Desc) {
 		readyDesc, diskBytesDesc, diskFreeDesc, diskFullDesc, lagDesc, unknownLagDesc, progressDesc, setAsideDesc} {
 		to <- desc
 	}
-	for _, desc := range slices.Concat(queueDescs, mirrorDescs, clientStateDescs, memoryDescs) {
+	for _, desc := range slices.Concat(queueDescs, mirrorDescs, budgetDescs, clientStateDescs, memoryDescs) {
 		to <- desc
 	}
 	to <- probationDesc
@@ -79,5 +79,6 @@ func (h healthCollector) Collect(to chan<- prometheus.Metric) {
 	n.collectQueues(to)
 	if isController {
 		n.collectMirrors(img, to)
+		n.collectBudgets(img, to)
 	}
 }

@@ -318,6 +318,7 @@ func (b *Broker) topicConfig(t *image.Topic) setting.Topic {
 		config = setting.TopicFrom(own, b.layers)
 		config.KeepStreamLimits(own)
 	}
+	config.FullBudget = b.image.FullBudget(t.Name)
 	if t.IsDeleted() {
 		config.CleanerBackoff = -1
 	}

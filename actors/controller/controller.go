@@ -170,6 +170,7 @@ type Controller struct {
 	aging     *agingDue
 	appraiser appraiser
 	young     youngTopics
+	budgets   budgets
 	// memberSeenAt has, while this node leads, the tick of the last message of each member.
 	memberSeenAt map[uint64]uint64
 	// requestedDirectories are the data directories with which nodes tried to register while there
@@ -247,6 +248,8 @@ func (k *Controller) Receive(c stage.Context) {
 		k.tick(c)
 	case *appraisalDue:
 		k.beginAppraisal(c)
+	case *message.PartitionSizes, *message.MeasureBudgets, *sumDue:
+		k.receiveForBudgets(c)
 	case *agingDue:
 		k.ageDeleted(c, m)
 	case *campaign:

@@ -1,6 +1,8 @@
 package jetstream
 
 import (
+	"errors"
+
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/troupe-broker/troupe/actors/jetstream/backup"
@@ -12,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -75,6 +78,9 @@ func restoredValue(e *backup.Entry) ([]byte, []record.Header) {
 
 // applyRestore carries out what the restore has decided.
 func (t *transfers) applyRestore(c stage.Context, out backup.RestoreEffects) (complete bool) {
+	if prefix := t.replica.leadership.Config.FullBudget; prefix != "" && len(out.Appends) > 0 {
+		out = backup.RestoreEffects{Replies: out.Replies, Err: errors.New(protocol.FullBudgetReason(prefix))}
+	}
 	for _, a := range out.Appends {
 		t.restore.inflight[t.replica.appendBatch(c, a.Batch)] = a.Inflight
 	}

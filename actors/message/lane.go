@@ -38,6 +38,8 @@ func LaneOf(m WireMessage) Lane {
 		if len(m.Holds) > 0 {
 			return Bulk
 		}
+	case *PartitionSizes, *BudgetsMeasured:
+		return Bulk
 	case *StreamRead:
 		if len(m.Batch) > 0 {
 			return Bulk

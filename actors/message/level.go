@@ -52,7 +52,7 @@ func MessageLevel(m WireMessage) Level { return levelOf(m.tag() > lastMessageOfF
 // RecordLevel returns the level that a node needs to apply a record.
 func RecordLevel(r MetadataRecord) Level {
 	if c, ok := r.(*ConfigRecord); ok && c.Value != nil {
-		return SettingLevel(c.Key)
+		return max(SettingLevel(c.Key), levelOf(c.Kind == ResourceBudget))
 	}
 	return levelOf(r.metadataRecord() > lastRecordOfFloor)
 }

@@ -116,6 +116,8 @@ type Append struct {
 	TxnV2 bool
 	// Follows: the producer has sent an earlier batch that may not have reached the replica.
 	Follows bool
+	// OnlyDeletes: the batch has only tombstones of a compacted topic, which a full budget takes.
+	OnlyDeletes bool
 	// TransactionalID is set for a transactional batch from a client. Its coordinator is asked
 	// before a transaction begins in this partition.
 	TransactionalID string

@@ -142,6 +142,9 @@ const (
 	wireGroupHoldsListed
 	wireAlterBlock
 	wireNotePeople
+	wirePartitionSizes
+	wireMeasureBudgets
+	wireBudgetsMeasured
 )
 
 func (*Raft) tag() wireTag                    { return wireRaft }
@@ -158,6 +161,9 @@ func (*ListGroupHolds) tag() wireTag          { return wireListGroupHolds }
 func (*GroupHoldsListed) tag() wireTag        { return wireGroupHoldsListed }
 func (*AlterBlock) tag() wireTag              { return wireAlterBlock }
 func (*NotePeople) tag() wireTag              { return wireNotePeople }
+func (*PartitionSizes) tag() wireTag          { return wirePartitionSizes }
+func (*MeasureBudgets) tag() wireTag          { return wireMeasureBudgets }
+func (*BudgetsMeasured) tag() wireTag         { return wireBudgetsMeasured }
 func (*TopicUndeleted) tag() wireTag          { return wireTopicUndeleted }
 func (*RefillFetch) tag() wireTag             { return wireRefillFetch }
 func (*RefillFetched) tag() wireTag           { return wireRefillFetched }

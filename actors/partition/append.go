@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/partition/producers"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -39,6 +40,11 @@ func (p *Partition) appendVerified(c stage.Context, from stage.Caller, m *messag
 		return
 	}
 	v := p.checkSequence(b, m.TxnV2, now)
+	if l := p.replica.Leadership(); exceedsBudget(l, m, v) {
+		why := protocol.FullBudgetReason(l.Config.FullBudget)
+		p.refuseAppend(c, from, b, p.appendError(message.PolicyViolation, why))
+		return
+	}
 	if v.Code != message.OK || v.Duplicate {
 		p.answerVerdict(c, from, m, v)
 		return

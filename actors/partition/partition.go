@@ -297,6 +297,9 @@ func (p *Partition) serveRequest(c stage.Context, r request) {
 		if m.ForSpace {
 			p.sweepForSpace(c)
 		} else if p.sweep(c) {
+			if err := p.compaction.hurryForBudget(c, p.localLog(), &p.commits); err != nil {
+				p.fail(c, err)
+			}
 			if p.usedSinceSweep { // a log that is not in use may be closed
 				p.repairs.scrub(c, p.localLog(), p.published)
 			}

@@ -78,12 +78,12 @@ func roomVerdict(c stage.Context, poll *replica.RoomPoll, r *replica.Replica,
 	return true, true
 }
 
-// hurry has a log on a full disk compacted without waiting for a full segment.
+// hurry has a log compacted without waiting for a full segment, if its disk or budget is full.
 func (k *compaction) hurry(c stage.Context, l localLog, disk *commits) error {
 	if !l.open || !k.compacts(l.leadership) || k.pass != nil {
 		return nil
 	}
-	switch rolled, err := l.RollForCompaction(); {
+	switch rolled, err := l.rollEarly(); {
 	case rolled:
 		disk.commit(c, l, nil, message.Trace{})
 	case err != nil && !l.CanRetry(err):
@@ -127,8 +127,11 @@ func (p *Partition) sweepForSpace(c stage.Context) {
 // never, also on a full disk.
 func (l localLog) cleanableRatio() float64 {
 	ratio := l.leadership.Config.MinCleanableDirtyRatio
-	if ratio < 1 && l.DiskFull() {
+	switch {
+	case ratio < 1 && l.DiskFull():
 		return min(ratio, fullDiskDirtyRatio)
+	case ratio < 1 && l.leadership.Config.FullBudget != "": // tombstones are small
+		return 0
 	}
 	return ratio
 }

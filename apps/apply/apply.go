@@ -12,8 +12,7 @@
 // only when a schema is written. A new subject whose versions are numbered, as in an export, is
 // registered even if they are incompatible with each other. The run warns of that.
 //
-// Passwords are compared by logging in. A stored mechanism that the listener lacks shows as a
-// failed login in the audit log, once per run.
+// Passwords are compared by logging in, so a changed one shows as a failed login in the audit log.
 package apply
 
 import (

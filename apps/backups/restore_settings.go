@@ -15,7 +15,7 @@ var closedScopes = map[message.ResourceKind]setting.Scope{
 // leavesOut reports whether the cluster does not know a saved setting, and then warns of the loss.
 // A name that this program lacks is from a later release, so only a later cluster gets it.
 func (r *restoration) leavesOut(kind message.ResourceKind, owner, name string) bool {
-	needs := message.SettingLevel(name)
+	needs := message.RecordLevel(&message.ConfigRecord{Resource: message.Resource{Kind: kind}, Key: name, Value: &name})
 	if needs > r.cluster.Level {
 		r.warnf("%s loses its %s, which needs feature level %d", owner, name, needs)
 		return true

@@ -15,6 +15,7 @@
 //	DescribeCluster              10500  QueueChange        QueueChanged
 //	DescribeCluster              10600  DeletedQuery       DeletedReply
 //	DescribeCluster              10700  BlockQuery         BlockReply
+//	DescribeCluster              10800  BudgetQuery        BudgetReply
 //	DeleteTopics                 10000  empty: purge       absent
 //	Metadata                     10003  empty              absent; deleted topics are listed
 //	ListPartitionReassignments   10003  empty              absent; deleted topics are listed

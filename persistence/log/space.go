@@ -27,7 +27,15 @@ func (l *Log) segmentBytes() int64 { return min(l.config.SegmentBytes, l.dir.spa
 // RollForCompaction seals the active segment if it is worth a pass, and reports whether it has. On
 // a full disk no append may come that would do so.
 func (l *Log) RollForCompaction() (bool, error) {
-	if l.broken != nil || l.partialWrite || l.activeSize <= max(earlyRollBytes, l.layout.sealed/earlyRollShare) {
+	if l.activeSize <= max(earlyRollBytes, l.layout.sealed/earlyRollShare) {
+		return false, nil
+	}
+	return l.Seal()
+}
+
+// Seal seals the active segment unless it is empty, and reports whether it has.
+func (l *Log) Seal() (bool, error) {
+	if l.broken != nil || l.partialWrite || l.activeSize == 0 {
 		return false, nil
 	}
 	if l.dir.space().UsesSpares() { // the pass would have no room for its output

@@ -110,7 +110,7 @@ func (r *Request) checkConfigs(c stage.Context, op kmsg.ACLOperation, kind messa
 		return r.checkTopic(c, op, name)
 	case message.ResourceGroup:
 		return r.checkGroup(c, op, name)
-	case message.ResourceBroker, message.ResourceBrokerLogger, message.ResourceClientMetrics:
+	case message.ResourceBroker, message.ResourceBrokerLogger, message.ResourceClientMetrics, message.ResourceBudget:
 		return r.checkCluster(c, op)
 	}
 	return message.OK

@@ -43,6 +43,8 @@ type batchRules struct {
 	expiry                                setting.Expiry
 	stream                                streamRules
 	schemas                               *validation.Rules // nil: none are validated
+	// takesOnlyDeletes is set for a compacted topic whose budget is full.
+	takesOnlyDeletes bool
 }
 
 // batchRules returns a topic's rules for batches. They are cached until the metadata changes.
@@ -54,6 +56,7 @@ func (k *connection) batchRules(img *image.Image, t *image.Topic) batchRules {
 	config := (&Request{conn: k, Image: img}).Topic(t)
 	d := newBatchRules(config)
 	d.schemas = validation.NewRules(t.Name, config.Schemas)
+	d.takesOnlyDeletes = config.CleanupCompact && img.FullBudget(t.Name) != ""
 	s.batchRules[t] = d
 	return d
 }
@@ -83,6 +86,8 @@ type batchValidation struct {
 	earlySchemas *validation.Check
 	// schemasPassed is set if that has accepted all of them.
 	schemasPassed bool
+	// onlyDeletes is set if the topic takesOnlyDeletes, and all records are tombstones.
+	onlyDeletes bool
 }
 
 // mayNeedRewrite reports whether the batch is rewritten, as far as that is known before its
@@ -126,6 +131,7 @@ func (r *batchValidation) validateInline() (refusal *record.ProduceError, done b
 		return nil, false
 	}
 	r.batch.SetMaxTimestamp(contents.MaxTimestamp)
+	r.findTombstones(record.StreamBufferBytes)
 	return r.stream.check(r.topic, r.batch, record.StreamBufferBytes), true
 }
 
@@ -151,6 +157,7 @@ func (r *batchValidation) validate() (refusal *record.ProduceError) {
 	if refusal != nil {
 		return refusal
 	}
+	r.findTombstones(maxDecompressedBytes)
 	o := record.RewriteOptions{Codec: r.batch.Attributes().Codec(), MaxBytes: r.maxBytes, MaxDecompressedBytes: maxDecompressedBytes, Renumber: true}
 	if r.recompress {
 		o.Codec = r.codec

@@ -40,6 +40,8 @@ var ownCases = []ownCase{
 	{10100, "Partitions", `{"partitions":true}`, ""},
 	{10100, "", `{"later":1}`, ""},
 
+	{10800, "List", `{"list":true}`, "lease"},
+	{10800, "", `{"later":1}`, ""},
 	{10600, "Undelete", `{"undelete":{"id":"x","name":"t"}}`, "alter lease"},
 	{10600, "List", `{"list":{}}`, "lease"},
 	{10600, "Measure", `{"measure":{}}`, "lease"},

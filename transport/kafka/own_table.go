@@ -110,6 +110,15 @@ var ownTags = []ownTag{
 		},
 	},
 	{
+		tag: protocol.BudgetsTag, query: reflect.TypeFor[protocol.BudgetQuery](), bytesMax: budgetQueryBytesMax,
+		toDecode: noNeeds, refuse: refuseBudgetQuery,
+		operations: []ownOperation{
+			// The reply has only the budgets that the client may see.
+			{name: "List", needs: leaseOnly, handle: typed(onListBudgets)},
+			{name: anyQuery, needs: noNeeds, handle: refuseUnknown},
+		},
+	},
+	{
 		tag: protocol.DeletedTopicsTag, query: reflect.TypeFor[protocol.DeletedQuery](), bytesMax: deletedQueryBytesMax,
 		toDecode: noNeeds, refuse: refuseDeletedQuery,
 		operations: []ownOperation{

@@ -244,6 +244,7 @@ func (p *produce) setBatch(c stage.Context, at int, v *batchValidation, refusal 
 		return
 	}
 	p.appends[at].MaxTimestamp = v.batch.MaxTimestamp()
+	p.appends[at].OnlyDeletes = v.onlyDeletes
 	p.partitions[at].expired = v.expiry.OnArrival(p.appends[at].MaxTimestamp, v.now)
 	if v.schemas != nil && !v.schemasPassed {
 		p.checkSchemas(c, at, v.schemas, v.batch)

@@ -17,7 +17,7 @@ type Change struct {
 	Removed []*Topic
 	// Brokers is set if a node was registered, fenced, unfenced, drained or removed.
 	Brokers bool
-	// Configs is set if a config of one broker, or of all, changed.
+	// Configs is set if a config of one broker, or of all, changed, or a budget filled or emptied.
 	Configs bool
 	// Groups is set if a config of a group changed.
 	Groups bool
@@ -331,7 +331,7 @@ func (d *Draft) setConfig(r *message.ConfigRecord) {
 		d.image.configs.Set(key, o)
 	}
 	switch t := d.image.Topic(r.Name); {
-	case r.Kind == message.ResourceBroker:
+	case r.Kind == message.ResourceBroker, r.Kind == message.ResourceBudget && r.Key == message.BudgetFullAt:
 		d.change.Configs = true
 	case r.Kind == message.ResourceGroup:
 		d.change.Groups = true

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -63,6 +64,9 @@ func (t *task) alterResource(r *message.AlterResource, replace bool) message.Pro
 	if r.Kind == message.ResourceBrokerLogger {
 		return alterLogger(t, r, replace)
 	}
+	if r.Kind == message.ResourceBudget {
+		return alterBudget(t, r, replace)
+	}
 	scope, p := t.scope(r.Resource)
 	if p.Code == message.OK {
 		p = checkOps(r.Ops)
@@ -92,7 +96,8 @@ func (t *task) alterResource(r *message.AlterResource, replace bool) message.Pro
 	if err := t.checkCombined(r, next); err != nil {
 		return refuse(invalidValueCode(scope), "%s", err)
 	}
-	if p := checkSettingLimits(t, r.Resource, next); p.Code != message.OK {
+	p = cmp.Or(checkSettingLimits(t, r.Resource, next), checkSettingBudgets(t, r.Resource, next))
+	if p.Code != message.OK {
 		return p
 	}
 	if r.Kind == message.ResourceTopic {

@@ -65,6 +65,9 @@ func (t *task) addPartitions(m *message.NewPartitions, room *int) message.Proble
 	if p := checkGrowthLimits(t, topic, int(m.Count)); p.Code != message.OK {
 		return p
 	}
+	if p := checkPartitionBudgets(t.image(), m.Name, int(m.Count-have)); p.Code != message.OK {
+		return p
+	}
 	if p := reservePartitions(room, int(m.Count-have)); p.Code != message.OK {
 		return p
 	}

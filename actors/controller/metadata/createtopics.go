@@ -64,6 +64,9 @@ func (t *task) createTopic(n *message.NewTopic, r *message.TopicCreated, room *i
 	if p := checkCreationLimits(t, n.Name, overridesOf(configs), placed); p.Code != message.OK {
 		return p
 	}
+	if p := checkCreationBudgets(t, n.Name, overridesOf(configs), len(placed)); p.Code != message.OK {
+		return p
+	}
 	r.ID = t.newUUID()
 	r.Partitions = int32(len(placed))
 	r.ReplicationFactor = int16(len(placed[0]))

@@ -111,6 +111,8 @@ func (b *StateMachine) Decide(proposed *image.Image, index int64, request any) (
 		m.decide(t)
 	case *PurgeExcess:
 		m.decide(t)
+	case *BudgetSums:
+		m.decide(t)
 	case *RaiseLevel:
 		t.raiseLevel()
 	default:

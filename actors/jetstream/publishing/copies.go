@@ -30,6 +30,10 @@ func (p *Publisher[R]) HasCopies(identity string) bool {
 func (p *Publisher[R]) addCopies(v *View, d *draft[R], u *copying.Upstream, verdict schemaVerdict) {
 	d.upstream = u
 	for one := range v.Upstreams.Offer(u) {
+		if refusal := v.budgetRefusal(); refusal != nil {
+			u.Refuse(refusal)
+			return
+		}
 		if verdict.known && verdict.valid == 0 {
 			u.Refuse(verdict.refusal)
 			return

@@ -157,6 +157,8 @@ func (p *Publisher[R]) addEntry(v *View, d *draft[R], e *entry[R], refusal *serv
 		d.requests = append(d.requests, e.request)
 	case e.atomic != nil && e.verdict.refusal != nil:
 		p.refuseAtomic(v, e.reply, e.verdict.refusal)
+	case e.atomic != nil && v.FullBudget != "":
+		p.refuseAtomic(v, e.reply, v.budgetRefusal())
 	case e.atomic != nil:
 		p.addAtomic(v, d, e.atomic, e.reply)
 	case e.upstream != nil:
@@ -165,7 +167,7 @@ func (p *Publisher[R]) addEntry(v *View, d *draft[R], e *entry[R], refusal *serv
 	case refusal != nil && e.verdict.refusal == nil:
 		p.refuseConflict(v.Name, m, refusal)
 	default:
-		refusal = cmp.Or(e.verdict.refusal, p.checkIDRoom(v, m.ID))
+		refusal = cmp.Or(e.verdict.refusal, v.checkBudget(m), p.checkIDRoom(v, m.ID))
 		if refusal == nil && m.Counter != nil {
 			refusal = m.count(&d.state)
 		}

@@ -78,6 +78,8 @@ type View struct {
 	Schemas setting.SchemaValidation
 	// PromotedTo is the cluster that takes the messages of clients now; empty if this one does.
 	PromotedTo string
+	// FullBudget is the prefix of a budget that refuses new messages; empty if none does.
+	FullBudget string
 	// Active is set once the stream serves clients.
 	Active bool
 	// Deposed is set if another node may lead by now.

@@ -59,6 +59,9 @@ type Topic struct {
 	HeldByGroups bool
 	// PromotedTo is the cluster that takes the topic's records now; empty if this one does.
 	PromotedTo string
+	// FullBudget is the prefix of a budget that refuses the topic's records; empty if none does. It
+	// comes from no setting, and only replicas get it.
+	FullBudget string
 }
 
 // TopicFrom resolves a topic's overrides and a broker's layers. The values must have been checked.

@@ -17,6 +17,10 @@ func DefaultRetention(layers setting.Layers) backup.Retention {
 	return backup.Retention{Millis: t.RetentionMillis, Bytes: t.RetentionBytes, Policy: layers.Text("log.cleanup.policy")}
 }
 
+// savedKinds are the resources, besides topics, whose settings a backup has.
+var savedKinds = []message.ResourceKind{message.ResourceBroker, message.ResourceClientMetrics, message.ResourceGroup,
+	message.ResourceBudget}
+
 // MetadataOf returns what a backup needs of an image. layers are a node's settings.
 func MetadataOf(img *image.Image, layers setting.Layers) *Metadata {
 	m := &Metadata{Saved: backup.Metadata{Cluster: img.Cluster, NextProducerID: img.NextProducerID(), Retention: DefaultRetention(layers)}}
@@ -43,7 +47,7 @@ func MetadataOf(img *image.Image, layers setting.Layers) *Metadata {
 		}
 		m.Saved.Quotas = append(m.Saved.Quotas, backup.Quota{Entity: entity, Values: q.Values})
 	}
-	for _, kind := range []message.ResourceKind{message.ResourceBroker, message.ResourceClientMetrics, message.ResourceGroup} {
+	for _, kind := range savedKinds {
 		for name, values := range img.Configured(kind) {
 			m.addConfig(kind, name, values)
 		}
@@ -97,6 +101,7 @@ func (m *Metadata) addConfig(kind message.ResourceKind, resource string, all ima
 	for name, value := range all.All() {
 		switch {
 		case kind == message.ResourceBroker && name == setting.LastBackup:
+		case kind == message.ResourceBudget && name == message.BudgetFullAt:
 		case kind == message.ResourceBroker && setting.Shown(name, value) != value:
 			m.Warnings = append(m.Warnings, fmt.Sprintf("the setting %s has a secret, and is left out", name))
 		default:

@@ -1,0 +1,37 @@
+package partition
+
+import (
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/partition/producers"
+	"github.com/troupe-broker/troupe/actors/stage"
+)
+
+// exceedsBudget reports whether a full budget refuses a client's batch.
+//
+// The retry of a stored batch is acknowledged. The batches after a refused one are out of sequence,
+// but get the budget's error too, since their producer has made no mistake. Markers, dead letters
+// and the messages of streams come from actors, and a stream refuses messages itself.
+func exceedsBudget(l *message.Leadership, m *message.Append, v producers.Verdict) bool {
+	if l.Config.FullBudget == "" || m.Client == nil || m.OnlyDeletes || v.Duplicate {
+		return false
+	}
+	return v.Code == message.OK || v.Code == message.OutOfOrderSequenceNumber
+}
+
+// hurryForBudget has a log under a full budget compacted if it has new records. No append may come
+// that would end its segment.
+func (k *compaction) hurryForBudget(c stage.Context, l localLog, disk *commits) error {
+	if l.leadership.Config.FullBudget == "" {
+		return nil
+	}
+	return k.hurry(c, l, disk)
+}
+
+// rollEarly seals the active segment, so that a pass can compact it. Under a full budget even a few
+// tombstones are worth that, since only they can free space.
+func (l localLog) rollEarly() (rolled bool, err error) {
+	if l.leadership.Config.FullBudget != "" && !l.DiskFull() {
+		return l.Seal()
+	}
+	return l.RollForCompaction()
+}
