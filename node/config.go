@@ -137,13 +137,10 @@ func (c *Config) read(given map[string]string) error {
 	if err := c.readStore(l); err != nil {
 		return err
 	}
-	if err := c.readOtherPorts(l); err != nil {
-		return err
-	}
 	if err := c.readListeners(l); err != nil {
 		return err
 	}
-	if err := c.readRegistryPort(l); err != nil {
+	if err := c.readOtherPorts(l); err != nil {
 		return err
 	}
 	if err := c.readCluster(l); err != nil {

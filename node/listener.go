@@ -88,7 +88,6 @@ func (c *Config) readListeners(l setting.Layers) error {
 	if len(c.Listeners) == 0 {
 		return fmt.Errorf("listeners=%s: there is none for clients: name one, as in PLAINTEXT://:9092", l.Text("listeners"))
 	}
-	c.noteOpenListeners()
 	return c.refuseUnknownAdvertised(advertise, controllers)
 }
 

@@ -4,34 +4,126 @@ import (
 	"crypto/tls"
 	"fmt"
 	nethttp "net/http"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/transport/http"
+	"github.com/troupe-broker/troupe/transport/kafka/auth"
 	"github.com/troupe-broker/troupe/transport/login"
 	"github.com/troupe-broker/troupe/transport/nats"
 )
 
-// readOtherPorts reads how the HTTP port and the one for NATS clients are protected. Their settings
-// are those of Kafka listeners with the names HTTP and NATS.
+// readOtherPorts reads how the ports for operators, NATS clients and schemas are protected. A port
+// without a protocol of its own shares the certificates and the users of a listener for Kafka
+// clients, so that adding the port opens nothing that was closed.
 func (c *Config) readOtherPorts(l setting.Layers) error {
-	ports := &c.otherPorts
-	ports.http = Listener{Name: "HTTP", Protocol: l.Text("http.security.protocol"), Address: l.Text("http.listener"), passwordsOnly: true}
-	ports.nats = Listener{Name: "NATS", Protocol: l.Text("nats.security.protocol"), Address: l.Text("nats.listener"), passwordsOnly: true}
-	for _, p := range []*Listener{&ports.http, &ports.nats} {
-		if p.Address == "" {
-			continue
-		}
-		if err := c.secure(l, p); err != nil {
-			return err
-		}
+	if err := c.readHTTPPort(l); err != nil {
+		return err
 	}
-	if p := &ports.http; p.Address != "" && !onlyLocal(p.Address) && p.sasl == nil && access.NewPolicy(l) != nil {
-		c.Notes = append(c.Notes, fmt.Sprintf("http.listener=%s checks no rights for /metrics, which names all topics and groups: "+
-			"set http.security.protocol=SASL_SSL to require the right to describe the cluster", p.Address))
+	if err := c.readNATSPort(l); err != nil {
+		return err
 	}
-	if l.Text("nats.leaf.listener") != "" && (ports.nats.Protocol != "PLAINTEXT" || access.NewPolicy(l) != nil) {
-		return fmt.Errorf("nats.leaf.listener=%s: leaf nodes do not log in, and could do everything: leave it out, or nats.security.protocol and authorizer.class.name", l.Text("nats.leaf.listener"))
+	c.noteOpenListeners()
+	return c.readRegistryPort(l)
+}
+
+// readHTTPPort follows a listener only if that has logins and other machines reach the port. It
+// serves no records, and its console has a login of its own.
+func (c *Config) readHTTPPort(l setting.Layers) error {
+	port := &c.otherPorts.http
+	*port = Listener{Name: "HTTP", Protocol: l.Text("http.security.protocol"), Address: l.Text("http.listener"),
+		passwordsOnly: true}
+	if port.Address == "" {
+		return nil
+	}
+	model := strictestListener(c.Listeners)
+	if port.isLocal() || !model.authenticates() {
+		model = Listener{Protocol: "PLAINTEXT"}
+	}
+	if err := c.securePort(l, port, model); err != nil {
+		return err
+	}
+	if !port.isLocal() && port.sasl == nil && access.NewPolicy(l) != nil {
+		c.note("http.listener=%s checks no rights for /metrics, which names all topics and groups: "+
+			"set http.security.protocol=SASL_SSL to require the right to describe the cluster", port.Address)
+	}
+	return nil
+}
+
+func (c *Config) readNATSPort(l setting.Layers) error {
+	port := &c.otherPorts.nats
+	*port = Listener{Name: "NATS", Protocol: l.Text("nats.security.protocol"), Address: l.Text("nats.listener"),
+		passwordsOnly: true}
+	if port.Address == "" {
+		return nil
+	}
+	model, isUsable := natsModel(c.Listeners)
+	if port.Protocol == "" && !isUsable {
+		return fmt.Errorf("nats.listener=%s: %s needs an OAuth token, which NATS clients cannot send: "+
+			"set nats.security.protocol=SASL_SSL and listener.name.nats.sasl.enabled.mechanisms=SCRAM-SHA-512, "+
+			"or nats.security.protocol=PLAINTEXT for a port without logins", port.Address, model.Name)
+	}
+	if err := c.securePort(l, port, model); err != nil {
+		return err
+	}
+	if leaf := l.Text("nats.leaf.listener"); leaf != "" && (port.Protocol != "PLAINTEXT" || access.NewPolicy(l) != nil) {
+		return fmt.Errorf("nats.leaf.listener=%s: leaf nodes do not log in, and could do everything: "+
+			"leave it out, or set nats.security.protocol=PLAINTEXT and leave out authorizer.class.name", leaf)
+	}
+	return nil
+}
+
+// strictestListener returns the first listener that authenticates and encrypts, or else the first
+// that authenticates, or else the first.
+func strictestListener(all []Listener) Listener {
+	i := slices.IndexFunc(all, func(one Listener) bool { return one.authenticates() && one.tls != nil })
+	if i < 0 {
+		i = slices.IndexFunc(all, Listener.authenticates)
+	}
+	return all[max(i, 0)]
+}
+
+// natsModel returns the strictest listener whose login NATS clients can have, without its tokens.
+// If every login needs a token, it returns the strictest listener and false.
+func natsModel(all []Listener) (model Listener, isUsable bool) {
+	strictest := strictestListener(all)
+	usable := slices.DeleteFunc(slices.Clone(all), func(one Listener) bool {
+		return one.sasl != nil && !one.sasl.TakesPasswords()
+	})
+	if strictest.authenticates() && !slices.ContainsFunc(usable, Listener.authenticates) {
+		return strictest, false
+	}
+	model = strictestListener(usable)
+	if model.sasl != nil {
+		passwords := *model.sasl
+		passwords.Mechanisms = slices.DeleteFunc(slices.Clone(passwords.Mechanisms), func(m auth.Mechanism) bool {
+			return m.Name == "OAUTHBEARER"
+		})
+		model.sasl = &passwords
+	}
+	return model, true
+}
+
+// securePort gives a port the settings of a Kafka listener with its name if it has a protocol, and
+// otherwise the protections of a model.
+func (c *Config) securePort(l setting.Layers, port *Listener, model Listener) error {
+	if port.Protocol != "" {
+		return c.secure(l, port)
+	}
+	port.Protocol = model.Protocol
+	port.sasl = model.sasl
+	port.tls = model.tls
+	isNamesake := slices.ContainsFunc(c.Listeners, func(one Listener) bool { return one.Name == port.Name })
+	if isNamesake || (port.passwordsOnly && model.Protocol == "PLAINTEXT") { // see checkListenerSetting
+		return nil
+	}
+	for _, name := range c.Values.Names() {
+		if strings.EqualFold(setting.ParseListenerSetting(name).Listener, port.Name) {
+			return fmt.Errorf("%s would have no effect: set %s.security.protocol, too", name, strings.ToLower(port.Name))
+		}
 	}
 	return nil
 }
@@ -50,7 +142,11 @@ func (n *Node) httpSecurity() http.Security {
 	s := n.portSecurity(port)
 	s.Connections = httpConnectionsMax()
 	if port.sasl != nil {
-		s.Login = login.NewPort(port.realm(), n.currentImage, n.audit).CheckOperator(access.NewPolicy(n.config.Layers()))
+		logins, policy := login.NewPort(port.realm(), n.currentImage, n.audit), access.NewPolicy(n.config.Layers())
+		s.Login = logins.CheckOperator(policy)
+		if port.realm().TakesTokens() {
+			s.Token = logins.CheckOperatorToken(policy)
+		}
 	}
 	return s
 }
@@ -60,6 +156,11 @@ func (n *Node) httpClient(r *nethttp.Request) access.Client {
 	port := n.config.otherPorts.http
 	who := access.Client{Principal: login.Anonymous, Address: access.RemoteAddress(r.RemoteAddr)}
 	switch given := login.FromRequest(r); {
+	case given.HasToken && port.realm().TakesTokens():
+		if bearer, err := port.sasl.Tokens().Bearer(time.Now(), given.Token); err == nil {
+			who.Principal = "User:" + bearer.User
+			who.Groups = bearer.Groups
+		}
 	case port.sasl != nil:
 		who.Principal = "User:" + given.User
 	case len(given.Chain) > 0:

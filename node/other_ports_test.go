@@ -102,7 +102,7 @@ func TestFailedHandshakesAreLoggedOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 5 {
-		if r, err := http.Get("http://" + n.http.Address() + "/healthz"); err == nil {
+		if r, err := http.Get("http://" + n.http.Address() + "/metrics"); err == nil {
 			r.Body.Close()
 		}
 	}

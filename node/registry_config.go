@@ -3,7 +3,6 @@ package node
 import (
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -11,9 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/transport/registry"
 )
 
-// readRegistryPort reads how the port of the schema registry is protected. Without a protocol of
-// its own it shares the certificates and the users of a listener for Kafka clients, so that adding
-// the port opens nothing that was closed.
+// readRegistryPort reads how the port of the schema registry is protected.
 func (c *Config) readRegistryPort(l setting.Layers) error {
 	port := &c.otherPorts.registry
 	*port = Listener{Name: registry.ListenerName, Protocol: l.Text("registry.security.protocol"), Address: l.Text("registry.listener")}
@@ -23,12 +20,7 @@ func (c *Config) readRegistryPort(l setting.Layers) error {
 	if err := c.checkRegistrySettings(port); err != nil {
 		return err
 	}
-	if port.Protocol == "" {
-		model := strictestListener(c.Listeners)
-		port.Protocol = model.Protocol
-		port.sasl = model.sasl
-		port.tls = model.tls
-	} else if err := c.secure(l, port); err != nil {
+	if err := c.securePort(l, port, strictestListener(c.Listeners)); err != nil {
 		return err
 	}
 	hasRules := l.Text("authorizer.class.name") != "" && !l.Bool("allow.everyone.if.no.acl.found")
@@ -39,27 +31,11 @@ func (c *Config) readRegistryPort(l setting.Layers) error {
 	return nil
 }
 
-// strictestListener returns the first listener that authenticates and encrypts, or else the first
-// that authenticates, or else the first.
-func strictestListener(all []Listener) Listener {
-	i := slices.IndexFunc(all, func(one Listener) bool { return one.authenticates() && one.tls != nil })
-	if i < 0 {
-		i = slices.IndexFunc(all, Listener.authenticates)
-	}
-	return all[max(i, 0)]
-}
-
 // checkRegistrySettings refuses a wrong address, and protections that the port would not apply.
 func (c *Config) checkRegistrySettings(port *Listener) error {
 	_, number, err := net.SplitHostPort(port.Address)
 	if _, wrong := strconv.ParseUint(number, 10, 16); err != nil || wrong != nil {
 		return fmt.Errorf("registry.listener=%s: write HOST:PORT without a scheme, as in localhost:8081", port.Address)
-	}
-	isNamesake := slices.ContainsFunc(c.Listeners, func(one Listener) bool { return one.Name == port.Name })
-	for _, name := range c.Values.Names() {
-		if port.Protocol == "" && !isNamesake && strings.EqualFold(setting.ParseListenerSetting(name).Listener, port.Name) {
-			return fmt.Errorf("%s would have no effect: set registry.security.protocol, too", name)
-		}
 	}
 	for _, entry := range c.env {
 		variable, value, _ := strings.Cut(entry, "=")

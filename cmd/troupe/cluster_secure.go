@@ -37,7 +37,7 @@ func (s *securedCluster) exists() bool {
 }
 
 // prepare creates what is missing, and writes the settings of the nodes and of clients.
-func (s *securedCluster) prepare(ctx context.Context, addresses []string, nats bool, registries []string) error {
+func (s *securedCluster) prepare(ctx context.Context, addresses, registries []string) error {
 	certificate, err := s.certificate(ctx, time.Now())
 	if err != nil {
 		return err
@@ -54,9 +54,6 @@ func (s *securedCluster) prepare(ctx context.Context, addresses []string, nats b
 		"ssl.keystore.type=PEM", "ssl.keystore.location=" + certificate, "ssl.truststore.type=PEM", "ssl.truststore.location=" + ca,
 		"authorizer.class.name=acl", "super.users=User:" + administrator,
 		"cluster.tls.certificate=" + certificate, "cluster.tls.key=" + certificate, "cluster.tls.authority=" + ca,
-	}
-	if nats {
-		server = append(server, "nats.security.protocol=SASL_SSL")
 	}
 	client := []string{
 		"bootstrap.servers=" + strings.Join(addresses, ","), "security.protocol=SASL_SSL",

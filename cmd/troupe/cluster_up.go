@@ -193,7 +193,7 @@ func (u *clusterUpFlags) nodes(ctx context.Context, count int) ([]*nodeProcess, 
 	switch {
 	case u.secure:
 		protocol = "SASL_SSL"
-		err = secured.prepare(ctx, addresses[:count], nats != nil, registries)
+		err = secured.prepare(ctx, addresses[:count], registries)
 		if err != nil {
 			return nil, err
 		}

@@ -39,6 +39,8 @@ type connections struct {
 	max  int
 	// budget has a descriptor for each of open; nil if the port has a reserve of its own.
 	budget Descriptors
+	// probes answers health checks that reach a port with TLS in plain text; nil: nothing does.
+	probes http.Handler
 
 	mu sync.Mutex
 	// open has the connection that was used least recently first.
@@ -57,6 +59,8 @@ type connection struct {
 	busy bool
 	// stopWatch ends Security.Watch; nil before that. Only the goroutine that serves uses it.
 	stopWatch func()
+	// probe is the state of Read.
+	probe plainProbe
 }
 
 // Accept implements net.Listener. A connection waits for firstRequestGrace at most. It is closed

@@ -38,7 +38,7 @@ func (s *Security) connectionChanged(c net.Conn, state http.ConnState) {
 		plain.stopWatch = s.Watch(encrypted, func() { _ = plain.Close() })
 	case state == http.StateClosed && plain.stopWatch != nil:
 		plain.stopWatch()
-	case state == http.StateClosed:
+	case state == http.StateClosed && !plain.probe.isAnswered:
 		if err := encrypted.Handshake(); err != nil {
 			s.Audit.HandshakeFailed(plain.auditClient(), err)
 		}

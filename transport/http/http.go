@@ -80,6 +80,9 @@ func Listen(address string, metrics prometheus.Gatherer, profile bool, security 
 	operators.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError, ErrorLog: problems, MaxRequestsInFlight: scrapesMax}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "alive") })
 	mux.HandleFunc("GET /readyz", s.readyz)
+	if security.TLS != nil {
+		limited.probes = mux
+	}
 	if profile {
 		operators.HandleFunc("GET /debug/pprof/", pprof.Index)
 		operators.HandleFunc("GET /debug/pprof/profile", pprof.Profile)

@@ -10,11 +10,13 @@ import (
 )
 
 // Security protects the server. The zero value lets everybody read everything, without encryption.
-// /healthz and /readyz need neither a login nor a certificate, since probes have none.
+// /healthz and /readyz need no login, certificate or TLS, since probes often have none.
 type Security struct {
 	TLS *tls.Config // nil: connections are not encrypted
 	// Login checks a user and a password. nil: clients need none.
 	Login func(user, password string, from netip.Addr) bool
+	// Token checks the bearer token of a request, in place of Login. nil: tokens do not count.
+	Token func(*http.Request) bool
 	// Watch has end called once the certificate of a connection no longer counts, unless stop was
 	// called. nil: certificates count for ever.
 	Watch func(c *tls.Conn, end func()) (stop func())
@@ -51,14 +53,21 @@ func (s *Security) checkCertificate(w http.ResponseWriter, r *http.Request) bool
 	return false
 }
 
+// checkLogin reports whether a request has the password or the token of an operator.
+func (s *Security) checkLogin(r *http.Request) bool {
+	if user, password, given := r.BasicAuth(); given {
+		return s.Login(user, password, access.RemoteAddress(r.RemoteAddr))
+	}
+	return s.Token != nil && s.Token(r)
+}
+
 // protect asks for the certificate and the login that clients need before it serves.
 func (s *Security) protect(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !s.checkCertificate(w, r) {
 			return
 		}
-		user, password, given := r.BasicAuth()
-		if s.Login != nil && (!given || !s.Login(user, password, access.RemoteAddress(r.RemoteAddr))) {
+		if s.Login != nil && !s.checkLogin(r) {
 			w.Header().Set("WWW-Authenticate", `Basic realm="troupe", charset="UTF-8"`)
 			writeText(w, http.StatusUnauthorized, "log in with a user who may describe the cluster")
 			return

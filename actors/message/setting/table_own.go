@@ -72,8 +72,11 @@ var brokerOwn = []Setting{
 			"a quarter of memory.limit.bytes."},
 	{Name: "nats.leaf.listener", Type: String, Default: "", TroupeOnly: true,
 		Doc: "Address at which other NATS servers connect as leaf nodes, HOST:PORT. It needs nats.listener. Empty switches it off."},
-	{Name: "nats.security.protocol", Type: String, Default: "PLAINTEXT", Valid: SecurityProtocols, TroupeOnly: true,
-		Doc: "How nats.listener and nats.websocket.listener encrypt connections and authenticate clients, with the settings of a Kafka listener that is named NATS. With SASL, clients connect with a user and a password."},
+	{Name: "nats.security.protocol", Type: String, Null: true, Valid: SecurityProtocols, TroupeOnly: true,
+		Doc: "How nats.listener and nats.websocket.listener encrypt connections and authenticate clients, with " +
+			"the settings of a Kafka listener that is named NATS. With SASL, clients connect with a user and a " +
+			"password. By default it follows the first Kafka listener that needs a password or a certificate, " +
+			"preferring one with TLS. If none authenticates, it follows the first listener."},
 	{Name: "nats.private.inboxes", Type: Boolean, Default: "false", TroupeOnly: true,
 		Doc: "Whether a NATS client may subscribe only to inboxes that begin with _INBOX. and its user name, unless it may read all topics. It needs authorizer.class.name. Records are protected without it; it also hides the responses that clients send to each other."},
 	{Name: "registry.listener", Type: String, Default: "", TroupeOnly: true,
@@ -108,10 +111,12 @@ var brokerOwn = []Setting{
 	{Name: "mirror.aws.hosts", Type: List, Default: "", TroupeOnly: true,
 		Doc: "Brokers at which a mirror may log in with mirror.aws.identities, as HOST or HOST:PORT. " +
 			"* matches any characters. Empty means the brokers of Amazon MSK, over TLS."},
-	{Name: "http.security.protocol", Type: String, Default: "PLAINTEXT", Valid: SecurityProtocols, TroupeOnly: true,
+	{Name: "http.security.protocol", Type: String, Null: true, Valid: SecurityProtocols, TroupeOnly: true,
 		Doc: "How http.listener encrypts connections and authenticates clients, with the settings of a Kafka " +
-			"listener that is named HTTP. With SASL, requests need basic authentication and Describe on the " +
-			"cluster. /healthz and /readyz stay open, and the console has its own login."},
+			"listener that is named HTTP. With SASL, requests need a login and Describe on the cluster. By " +
+			"default, an address beyond localhost follows the first Kafka listener with authentication, " +
+			"preferring one with TLS; otherwise it is PLAINTEXT. /healthz and /readyz need neither a login nor " +
+			"TLS, and the console has its own login."},
 	{Name: "http.listener", Type: String, Default: "localhost:9644", TroupeOnly: true,
 		Doc: "Address of the console, /metrics, /healthz and /readyz. An empty host means every address. An empty value switches them off."},
 	{Name: "console.enabled", Type: Boolean, Default: "true", TroupeOnly: true,
