@@ -1,7 +1,9 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -9,6 +11,8 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,9 +29,17 @@ type tokenKeys struct {
 	// file is empty for a URL.
 	file, url string
 	refresh   time.Duration
+	// patience is keysPatience, except in tests.
+	patience time.Duration
 	// ssl has the properties for the connection to the URL. Their files are read for each request.
 	ssl map[string]string
 
+	// stored is nil for a file, and before the node starts.
+	stored *storedKeys
+	// failedFirst is set if a read has failed at the start, so that run soon tries again.
+	failedFirst bool
+
+	// current is nil until there are keys.
 	current atomic.Pointer[jose.JSONWebKeySet]
 	// missing has an element if a token has named an unknown key.
 	missing chan struct{}
@@ -56,7 +68,8 @@ const (
 
 // newTokenKeys checks the address of a JWKS. It reads a file at once, but connects to nobody.
 func newTokenKeys(as, address string, refresh time.Duration) (*tokenKeys, error) {
-	k := &tokenKeys{as: as, refresh: max(refresh, keysRefreshMin), missing: make(chan struct{}, 1)}
+	k := &tokenKeys{as: as, refresh: max(refresh, keysRefreshMin), patience: keysPatience,
+		missing: make(chan struct{}, 1)}
 	u, err := url.Parse(address)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", as, errors.Unwrap(err)) // without the address
@@ -101,31 +114,52 @@ func (k *tokenKeys) request() (ended func() bool) {
 	return func() bool { return k.ended.Load() > begun }
 }
 
-// awaitKeys reads the keys of all listeners for the first time. Without them a listener would
-// refuse valid tokens, and Java's clients take a refusal as final.
+// areUnknown reports whether neither the issuer nor the data directory has given any keys yet.
+func (k *tokenKeys) areUnknown() bool { return k.current.Load() == nil }
+
+// awaitKeys reads the keys of all listeners for the first time, so that a node that is ready
+// refuses no valid token.
 func (n *Node) awaitKeys() error {
-	for _, l := range n.config.openListeners() {
-		if l.keys == nil {
-			continue
-		}
-		if err := l.keys.loadFirst(n.ctx, n.log); err != nil {
-			return err
-		}
+	listeners := slices.DeleteFunc(n.config.openListeners(), func(l Listener) bool { return l.keys == nil })
+	if len(listeners) == 0 {
+		return nil
 	}
-	return nil
+	stored, errs := openStoredKeys(n.files, n.log), make([]error, len(listeners))
+	var reads sync.WaitGroup
+	for i, l := range listeners {
+		if l.keys.url != "" {
+			l.keys.stored = stored
+		}
+		reads.Go(func() { errs[i] = l.keys.loadFirst(n.ctx, n.log) })
+	}
+	reads.Wait()
+	return cmp.Or(errs...)
 }
 
-// loadFirst waits for an issuer that starts together with the node.
+// loadFirst reads the keys, or takes the stored ones. Without those it waits for an issuer that
+// starts together with the node. The start then continues after an outage, since other logins need
+// no keys. It fails after any other error: that shows a wrong setting, which must stop a rollout.
 func (k *tokenKeys) loadFirst(ctx context.Context, log *slog.Logger) error {
-	end := time.Now().Add(keysPatience)
+	end := time.Now().Add(k.patience)
 	for first := true; ; first = false {
 		err := k.load(ctx)
-		switch {
-		case err == nil:
+		if err == nil {
 			return nil
-		case time.Now().After(end):
+		}
+		k.failedFirst = true
+		_, isDown := errors.AsType[outageError](err)
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case k.useStored():
+			log.Warn("keys for OAUTHBEARER not read, the stored ones are used", "err", err)
+			return nil
+		case !time.Now().Before(end) && isDown:
+			log.Warn("no keys for OAUTHBEARER, tokens cannot log in until the issuer responds", "err", err)
+			return nil
+		case !time.Now().Before(end):
 			return fmt.Errorf("%w: no token could be checked without these keys", err)
-		case first && ctx.Err() == nil:
+		case first:
 			log.Warn("waiting for the keys for OAUTHBEARER", "err", err)
 		}
 		select {
@@ -134,6 +168,16 @@ func (k *tokenKeys) loadFirst(ctx context.Context, log *slog.Logger) error {
 		case <-time.After(keysStartPause):
 		}
 	}
+}
+
+// useStored takes the keys that the issuer sent last, and reports whether there are any. If it had
+// withdrawn them all, there are none.
+func (k *tokenKeys) useStored() bool {
+	set, err := parseJWKS(k.stored.find(k.url, time.Now()))
+	if err == nil {
+		k.current.Store(set)
+	}
+	return err == nil
 }
 
 // readKeys reads keys again until the node closes.
@@ -147,6 +191,9 @@ func (n *Node) readKeys(k *tokenKeys) {
 // run reads the keys again until ctx is done.
 func (k *tokenKeys) run(ctx context.Context, log *slog.Logger) {
 	pause, wait := keysRefreshMin, k.refresh
+	if k.failedFirst {
+		wait = keysRefreshMin
+	}
 	for {
 		k.await(ctx, wait)
 		k.begun.Add(1)
@@ -197,6 +244,9 @@ func (k *tokenKeys) load(ctx context.Context) error {
 	if errors.Is(err, errNoKeys) {
 		k.current.Store(&jose.JSONWebKeySet{})
 	}
+	if (err == nil || errors.Is(err, errNoKeys)) && ctx.Err() == nil { // a closed node writes nothing
+		k.stored.save(k.url, content, time.Now())
+	}
 	if err != nil {
 		return fmt.Errorf("%s=%s%s: %w", k.as, k.file, k.url, err)
 	}
@@ -223,18 +273,35 @@ func (k *tokenKeys) read(ctx context.Context) ([]byte, error) {
 	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
 		return nil, fmt.Errorf(`%w (name its authority with ssl.truststore.location="FILE" in sasl.jaas.config)`, err)
 	}
-	if err != nil {
+	if _, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err); isUntrusted {
 		return nil, err
 	}
+	if err != nil {
+		return nil, outageError{err}
+	}
 	defer r.Body.Close()
+	return readKeysResponse(k.url, r)
+}
+
+// outageError is an error that an issuer causes while it is down or overloaded.
+type outageError struct{ error }
+
+func readKeysResponse(url string, r *http.Response) ([]byte, error) {
 	if r.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answers %s", k.url, r.Status)
+		err := fmt.Errorf("%s answers %s", url, r.Status)
+		if r.StatusCode >= http.StatusInternalServerError || r.StatusCode == http.StatusTooManyRequests {
+			return nil, outageError{err}
+		}
+		return nil, err
 	}
 	content, err := io.ReadAll(io.LimitReader(r.Body, keysBytesMax+1))
-	if err == nil && len(content) > keysBytesMax {
-		err = errors.New("the answer is too large for keys")
+	switch {
+	case err != nil:
+		return nil, outageError{err}
+	case len(content) > keysBytesMax:
+		return nil, errors.New("the answer is too large for keys")
 	}
-	return content, err
+	return content, nil
 }
 
 // checkRedirect follows a redirect to an address that is protected in the same way.

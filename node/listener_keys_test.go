@@ -21,6 +21,8 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
+
+	"github.com/troupe-broker/troupe/transport/kafka/auth"
 )
 
 func newKey(t *testing.T) *ecdsa.PrivateKey {
@@ -84,11 +86,14 @@ func TestUnverifiedClaimsOfTokens(t *testing.T) {
 		return Load(Sources{Set: append(more, "listeners=SASL_PLAINTEXT://127.0.0.1:0",
 			"sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=file://"+keys)})
 	}
-	if _, err := load(allow + "issuer=false"); err == nil || !strings.Contains(err.Error(), "expected.issuer") {
-		t.Errorf("an issuer that must be verified and is not named: %v", err)
+	tokens := func(more ...string) *auth.OAuth { return must[*Config](t)(load(more...)).Listeners[0].sasl.Tokens() }
+	if o := tokens(); o.AnyIssuer || o.AnyAudience {
+		t.Errorf("by default, any issuer counts: %v, and any audience: %v", o.AnyIssuer, o.AnyAudience)
 	}
-	c, err := load(allow+"issuer=false", "sasl.oauthbearer.expected.issuer=us",
-		"listener.name.sasl_plaintext."+allow+"audience=true")
+	if !tokens(allow + "issuer=true").AnyIssuer {
+		t.Error("the setting allows no other issuers")
+	}
+	c, err := load("sasl.oauthbearer.expected.issuer=us", "listener.name.sasl_plaintext."+allow+"audience=true")
 	if err != nil || !strings.Contains(strings.Join(c.Notes, "\n"), "issued for other services can log in") {
 		t.Errorf("any audience gives %v and no warning", err)
 	}

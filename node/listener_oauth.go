@@ -33,7 +33,7 @@ func (c *Config) readOAuth(l setting.Layers, one *Listener, module loginModule, 
 			module.as, other[0])
 	}
 	get := func(name string) (value, as string) { return l.OfMechanism(one.Name, "oauthbearer", name) }
-	audience, audienceAs := get("sasl.oauthbearer.expected.audience")
+	audience, _ := get("sasl.oauthbearer.expected.audience")
 	o := auth.OAuth{
 		Audience:  setting.Elements(audience),
 		Scope:     strings.Fields(module.Options["unsecuredValidatorRequiredScope"]),
@@ -54,19 +54,7 @@ func (c *Config) readOAuth(l setting.Layers, one *Listener, module loginModule, 
 		c.note("%s takes tokens of OAUTHBEARER without a signature, so everybody can log in as anybody: set %s", one.Name, as)
 		return unsignedOAuth(o, module)
 	}
-	anyIssuer, anyIssuerAs := get("sasl.oauthbearer.allow.unverified.issuer")
-	if o.Issuer == "" && strings.EqualFold(anyIssuer, "false") {
-		return m, fmt.Errorf("%s=false: set sasl.oauthbearer.expected.issuer for %s", anyIssuerAs, one.Name)
-	}
-	anyAudience, anyAudienceAs := get("sasl.oauthbearer.allow.unverified.audience")
-	o.AnyAudience = strings.EqualFold(anyAudience, "true")
-	switch {
-	case audience != "":
-	case o.AnyAudience:
-		c.note("%s is true, so tokens that were issued for other services can log in: set %s", anyAudienceAs, audienceAs)
-	default:
-		c.note("%s is not set, so tokens with another audience (aud) than kafka are refused", audienceAs)
-	}
+	c.readUnverifiedClaims(&o, get)
 	if _, err := ssl.Client(module.Options); err != nil {
 		return m, fmt.Errorf("%s: %w", module.as, err)
 	}
@@ -76,8 +64,32 @@ func (c *Config) readOAuth(l setting.Layers, one *Listener, module loginModule, 
 	}
 	one.keys.ssl = module.Options
 	o.Keys = one.keys.find
+	o.KeysURL = one.keys.url
+	o.KeysUnknown = one.keys.areUnknown
 	o.ReadKeys = one.keys.request
 	return auth.OAuthBearer(o), nil
+}
+
+// readUnverifiedClaims reads whether tokens may have any issuer or audience while none is expected,
+// and notes the consequence.
+func (c *Config) readUnverifiedClaims(o *auth.OAuth, get func(name string) (value, as string)) {
+	allowsAny := func(name, ifAny, otherwise string) bool {
+		expected, expectedAs := get("sasl.oauthbearer.expected." + name)
+		value, as := get("sasl.oauthbearer.allow.unverified." + name)
+		isAllowed := strings.EqualFold(value, "true")
+		switch {
+		case expected != "":
+		case isAllowed:
+			c.note("%s is true, so %s can log in: set %s", as, ifAny, expectedAs)
+		default:
+			c.note("%s is not set, so %s are refused", expectedAs, otherwise)
+		}
+		return isAllowed
+	}
+	o.AnyIssuer = allowsAny("issuer", "other tenants with the same signing keys",
+		"tokens whose issuer (iss) is no parent of the keys' URL")
+	o.AnyAudience = allowsAny("audience", "tokens that were issued for other services",
+		"tokens with another audience (aud) than kafka")
 }
 
 // unsignedOAuth returns the mechanism with the options of Kafka's validator for unsigned tokens.

@@ -17,13 +17,15 @@ var brokerSecurity = []Setting{
 	{Name: "sasl.oauthbearer.expected.audience", Type: List, Null: true,
 		Doc: "Accepted audiences (aud) of tokens. If it is not set, a token must have the audience kafka, or " +
 			"none."},
-	{Name: "sasl.oauthbearer.expected.issuer", Type: String, Null: true, Doc: "Issuer (iss) that a token must have."},
+	{Name: "sasl.oauthbearer.expected.issuer", Type: String, Null: true,
+		Doc: "Issuer (iss) that a token must have. If it is not set, a token must have none, or an issuer whose " +
+			"URL is a parent of sasl.oauthbearer.jwks.endpoint.url."},
 	{Name: "sasl.oauthbearer.allow.unverified.audience", Type: Boolean, Default: "false",
 		Doc: "Whether tokens may have any audience while sasl.oauthbearer.expected.audience is not set. Tokens " +
 			"that were issued for other services can then log in."},
-	{Name: "sasl.oauthbearer.allow.unverified.issuer", Type: Boolean, Default: "true",
-		Doc: "Whether signed tokens may have any issuer while sasl.oauthbearer.expected.issuer is not set. With " +
-			"false, which is Kafka's default, the broker does not start without that setting."},
+	{Name: "sasl.oauthbearer.allow.unverified.issuer", Type: Boolean, Default: "false",
+		Doc: "Whether signed tokens may have any issuer while sasl.oauthbearer.expected.issuer is not set. Other " +
+			"tenants of a provider that shares its signing keys can then log in."},
 	{Name: "sasl.oauthbearer.allow.unsigned.tokens", Type: Boolean, Default: "false", TroupeOnly: true,
 		Doc: "Whether a port that other machines reach may take tokens without a signature, with which everybody " +
 			"can log in as anybody. With false, a node with such a port does not start."},

@@ -24,13 +24,20 @@ type OAuth struct {
 	// ReadKeys has the keys read again. Its result reports whether that has ended, also with a
 	// failure. nil: the keys never change.
 	ReadKeys func() (ended func() bool)
+	// KeysUnknown reports whether the issuer has not sent its keys yet. nil: it has.
+	KeysUnknown func() bool
 	// Audience lists the audiences of which a token must have one. If it is empty, a signed token
 	// must have defaultAudience or none: otherwise it is for somebody else (RFC 7519, 4.1.3).
 	Audience []string
 	// AnyAudience accepts every audience if Audience is empty.
 	AnyAudience bool
-	// Issuer is what a token must have, if it is not empty.
+	// Issuer is what a token must have. If it is empty, a signed token must have none, or an issuer
+	// that is a parent of KeysURL: the tenants of a provider can share their keys (RFC 8725, 3.8).
 	Issuer string
+	// KeysURL is the address of the keys.
+	KeysURL string
+	// AnyIssuer accepts every issuer if Issuer is empty.
+	AnyIssuer bool
 	// ClockSkew is by how much clocks may differ.
 	ClockSkew time.Duration
 	// SubClaim and ScopeClaim are the claims with the user's name and with the scopes.
@@ -120,6 +127,16 @@ func (a *Authenticator) AwaitedKeys(message []byte) (ended func() bool) {
 	}
 	_, token, _ := parseBearer(message) // an empty token lacks no key
 	return e.rules.AwaitedKeys(token)
+}
+
+// ErrKeysUnknown is the reason why a client is disconnected whose token cannot be checked yet.
+var ErrKeysUnknown = errors.New("the keys at sasl.oauthbearer.jwks.endpoint.url have not been read yet")
+
+// KeysUnknown reports whether the client logs in with an OAuth token, and the issuer has not sent
+// its keys yet.
+func (a *Authenticator) KeysUnknown() bool {
+	e, ok := a.exchange.(*oauthExchange)
+	return ok && e.rules.KeysUnknown != nil && e.rules.KeysUnknown()
 }
 
 // AwaitedKeys is that of Authenticator, for a token that a client has sent as it is.
@@ -215,8 +232,8 @@ func (o *OAuth) check(now time.Time, token string) (b Bearer, err error) {
 			return b, fmt.Errorf("the token is valid only from %s (%s)", begins.UTC().Format(time.RFC3339), name)
 		}
 	}
-	if o.Issuer != "" && claims["iss"] != o.Issuer {
-		return b, errors.New("the token has another issuer (iss) than sasl.oauthbearer.expected.issuer")
+	if err := o.checkIssuer(claims["iss"]); err != nil {
+		return b, err
 	}
 	if err := o.checkAudience(claims["aud"]); err != nil {
 		return b, err
@@ -236,6 +253,22 @@ func (o *OAuth) check(now time.Time, token string) (b Bearer, err error) {
 		groups, err = claims.Groups(o.GroupsClaim)
 	}
 	return Bearer{User: user, Groups: access.NewGroups(groups), expires: expires}, err
+}
+
+// checkIssuer refuses a token of another issuer that has the same keys.
+func (o *OAuth) checkIssuer(claim any) error {
+	issuer, _ := claim.(string)
+	parent := strings.TrimSuffix(issuer, "/")
+	ownsKeys := strings.Contains(parent, "://") && strings.HasPrefix(o.KeysURL, parent+"/")
+	byDefault := o.AnyIssuer || claim == nil || o.Keys == nil || ownsKeys
+	switch {
+	case o.Issuer == "" && !byDefault:
+		return fmt.Errorf("the token's issuer (iss) is %s, and sasl.oauthbearer.expected.issuer is not set",
+			Quote(issuer))
+	case o.Issuer != "" && issuer != o.Issuer:
+		return errors.New("the token has another issuer (iss) than sasl.oauthbearer.expected.issuer")
+	}
+	return nil
 }
 
 // defaultAudience is the name of a broker whose settings give it none.

@@ -60,6 +60,38 @@ func unsecured(claims map[string]any) string {
 
 func bearer(token string) []byte { return []byte("n,,\x01auth=Bearer " + token + "\x01\x01") }
 
+func TestTenantsWithTheSameKeysAreRefused(t *testing.T) {
+	s := newSigner(t, "a")
+	const realm = "https://login.example/realms/shop"
+	for _, c := range []struct {
+		rules   OAuth
+		issuer  any
+		isValid bool
+	}{
+		{OAuth{KeysURL: realm + "/certs"}, realm, true},
+		{OAuth{KeysURL: realm + "/certs"}, realm + "/", true},
+		{OAuth{KeysURL: realm + "/certs"}, nil, true},
+		{OAuth{KeysURL: realm + "/certs"}, realm + "s", false},
+		{OAuth{KeysURL: realm + "s/certs"}, realm, false},
+		{OAuth{KeysURL: realm + "/certs"}, "https:", false},
+		{OAuth{KeysURL: realm + "/certs"}, "https://", false},
+		{OAuth{KeysURL: realm + "/certs"}, []string{realm}, false},
+		{OAuth{}, realm, false},
+		{OAuth{}, "", false},
+		{OAuth{AnyIssuer: true}, realm, true},
+		{OAuth{AnyIssuer: true, Issuer: "us"}, realm, false},
+		{OAuth{KeysURL: realm + "/certs", Issuer: "us"}, realm, false},
+		{OAuth{Issuer: "us"}, nil, false},
+	} {
+		c.rules.Keys = s.keys
+		c.rules.SubClaim = "sub"
+		_, err := c.rules.Bearer(noon, s.token(map[string]any{"sub": "a", "iss": c.issuer, "exp": noon.Unix() + 60}))
+		if (err == nil) != c.isValid || (err != nil && !strings.Contains(err.Error(), "expected.issuer")) {
+			t.Errorf("the issuer %v with %+v: %v", c.issuer, c.rules, err)
+		}
+	}
+}
+
 // TestOAuthBearer checks the claims and the signature of tokens.
 func TestOAuthBearer(t *testing.T) {
 	s := newSigner(t, "a")
