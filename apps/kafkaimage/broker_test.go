@@ -234,18 +234,25 @@ func TestTopicsOfTheVariable(t *testing.T) {
 	}
 }
 
-func TestProductionImageWarnsOnlyOfLosses(t *testing.T) {
-	for s, want := range map[service]int{
-		{mounts: "/var/lib/troupe /tmp", env: zooKeeper}:                        0,
-		{mounts: "/var/lib/troupe /bitnami"}:                                    1,
-		{files: "/opt/bitnami/kafka/config/kafka_jaas.conf="}:                   1,
-		{env: "KAFKA_CREATE_TOPICS=a:1:1 KAFKA_ADVERTISED_HOST_NAME=h"}:         2,
-		{env: zooKeeper + "KAFKA_BROKER_ID=3", files: "/etc/kafka/" + saslFile}: 2,
+func TestProductionImageRefusesToIgnoreVolumesAndLogins(t *testing.T) {
+	const jaas = "/opt/bitnami/kafka/config/kafka_jaas.conf"
+	for s, want := range map[service]struct {
+		refusal string
+		notes   int
+	}{
+		{mounts: "/var/lib/troupe /tmp", env: zooKeeper}: {},
+		{mounts: "/var/lib/troupe /bitnami"}:             {refusal: "the volume at /bitnami would stay empty"},
+		{files: jaas + "="}:                              {refusal: jaas + " is not read"},
+		{files: jaas + "=", env: "KAFKA_OPTS=-Djava.security.auth.login.config=" + jaas}: {},
+		{files: "/etc/kafka/" + saslFile}:                                                {refusal: "logins would not apply"},
+		{env: "KAFKA_CREATE_TOPICS=a:1:1 KAFKA_ADVERTISED_HOST_NAME=h"}:                  {notes: 2},
+		{env: zooKeeper + "KAFKA_BROKER_ID=3"}:                                           {notes: 1},
 	} {
-		c := s.create(t)
-		if got := c.losses(&node.Config{Data: "/var/lib/troupe/troupe-data"},
-			node.Sources{Env: c.environ()}); len(got) != want {
-			t.Errorf("%+v gives %q, want %d warnings", s, got, want)
+		c, config := s.create(t), &node.Config{Data: "/var/lib/troupe/troupe-data"}
+		err := c.check(config, node.Sources{Env: c.environ()})
+		if (err == nil) != (want.refusal == "") || (err != nil && !strings.Contains(err.Error(), want.refusal)) ||
+			len(config.Notes) != want.notes {
+			t.Errorf("%+v gives the error %v and the notes %q, want %+v", s, err, config.Notes, want)
 		}
 	}
 }

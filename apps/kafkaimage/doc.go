@@ -6,5 +6,5 @@
 // change. Package node reads the variables that are named after settings. This package adds what
 // depends on the container: mounts, files at known paths, and the variables of start scripts.
 //
-// The production image has none of these rules. NoteLosses warns where they would have acted.
+// The production image has none of these rules. CheckContainer reports where they would act.
 package kafkaimage

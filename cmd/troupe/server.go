@@ -182,7 +182,7 @@ func (s *serverFlags) config(ctx context.Context, c *cobra.Command, logs io.Writ
 	}
 	config, err := node.Load(s.sources)
 	if err == nil {
-		kafkaimage.NoteLosses(config, s.sources)
+		err = kafkaimage.CheckContainer(config, s.sources)
 	}
 	return config, err
 }

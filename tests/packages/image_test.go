@@ -47,10 +47,15 @@ func TestContainersOfTheProductionImage(t *testing.T) {
 	})
 	p.each(t, "a file for Kafka's image", func(t *testing.T) {
 		p.run(t, "echo listeners=SASL_PLAINTEXT://:9092 >server.properties")
-		start(t, `-v data:/var/lib/kafka/data -v "$HOME/server.properties:/mnt/shared/config/server.properties" `+
-			"-e KAFKA_BROKER_ID=2 -e KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181 -e CLUSTER_ID=4L6g3nShT-eMCtK--X86sw", "")
-		contains(t, p.run(t, "podman logs node 2>&1"), "the volume at /var/lib/kafka/data stays empty", "a cluster of its own",
-			"/mnt/shared/config/server.properties is not read", "use the image troupe-kafka", "CLUSTER_ID: it is ignored")
+		for flags, loss := range map[string]string{
+			"-v data:/var/lib/kafka/data": "the volume at /var/lib/kafka/data would stay empty",
+			`-v "$HOME/server.properties:/mnt/shared/config/server.properties"`: "server.properties is not read",
+		} {
+			refused(t, p.script("podman run "+flags+" troupe"), loss)
+		}
+		start(t, "-e KAFKA_BROKER_ID=2 -e KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181 -e CLUSTER_ID=4L6g3nShT-eMCtK--X86sw", "")
+		contains(t, p.run(t, "podman logs node 2>&1"), "a cluster of its own", "use the image troupe-kafka",
+			"CLUSTER_ID: it is ignored")
 	})
 	p.each(t, "the Compose file", func(t *testing.T) {
 		p.run(t, `sed '/^  build:/,/dockerfile:/c\  image: troupe' "$TESTDATA/../../../deploy/compose.yaml" >compose.yaml
