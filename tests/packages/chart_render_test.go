@@ -101,6 +101,45 @@ func TestChartRendersLogins(t *testing.T) {
 	}
 }
 
+func TestChartRendersNoConsoleBesideItsRoles(t *testing.T) {
+	t.Parallel()
+	const masks = "masks: [{topics: [a], fields: [b]}]"
+	for given, isOff := range map[string]bool{
+		"console: {enabled: true}":                                                         false,
+		"console: {enabled: false, config: {" + masks + "}}":                               false,
+		"console: {enabled: true, config: {" + masks + "}}":                                true,
+		"console: {enabled: true, config: {roles: {default: viewer}}}":                     true,
+		"console: {enabled: true, config: {clusters: [{name: a, " + masks + "}]}}":         true,
+		"console: {enabled: true, args: [--read-only]}":                                    true,
+		"{console: {enabled: true, args: [--read-only]}, config: {console.enabled: true}}": false,
+	} {
+		settings := render(t, chart, inline(t, given))["ConfigMap/troupe"]
+		if strings.Contains(settings, "console.enabled=false") != isOff {
+			t.Errorf("%s should turn the nodes' consoles off: %v\n%s", given, isOff, settings)
+		}
+	}
+}
+
+func TestChartRendersOneCertificateForAllPorts(t *testing.T) {
+	t.Parallel()
+	const required = ".ssl.client.auth=required"
+	settings := func(more string) string {
+		return render(t, chart, inline(t, `
+tls: {enabled: true, existingSecret: certificate}
+nats: {enabled: true}
+config:
+  listener.name.internal.ssl.client.auth: required
+  listener.name.internal.ssl.truststore.location: /clients.pem
+`+more))["ConfigMap/troupe"]
+	}
+	contains(t, settings(""), "nats"+required, "http"+required, "nats.ssl.truststore.location=/clients.pem",
+		"http.ssl.truststore.location=/clients.pem")
+	withPasswords := settings("auth: {enabled: true}")
+	contains(t, withPasswords, "nats"+required, "http.security.protocol=SASL_SSL")
+	omits(t, withPasswords, "http"+required)
+	omits(t, settings("  listener.name.nats.ssl.client.auth: none"), "nats"+required)
+}
+
 func TestChartRendersLoginsFromASecret(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"TROUPE_SASL_ENABLED_MECHANISMS", "TROUPE_SSL_CLIENT_AUTH"} {

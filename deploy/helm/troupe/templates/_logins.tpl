@@ -17,6 +17,7 @@ The facts about logins, as JSON:
   unknown     login settings whose values only the pod can read; the chart assumes their defaults
   isClosed    port 9092 would refuse the chart's pods, or give them no rights
   mechanisms  those of each listener with SASL
+  followers   the ports that take the client certificates of port 9092
   settings    what the chart adds for all this
 */}}
 {{- define "troupe.logins" -}}
@@ -103,6 +104,17 @@ The facts about logins, as JSON:
   {{- $_ := set $settings "listener.name.http.ssl.client.auth" "requested" }}
 {{- end }}
 
+{{- /* NATS, and metrics without a password, need the certificate that port 9092 needs by its own setting. */}}
+{{- $followers := list }}
+{{- if and $needsCertificate.internal (hasKey $given "listener.name.internal.ssl.client.auth") }}
+  {{- range $listener, $follows := dict "nats" $v.nats.enabled "http" (not $hasSASL.http) }}
+    {{- $key := printf "listener.name.%s.ssl.client.auth" $listener }}
+    {{- if and $follows (not (hasKey $given $key)) }}
+      {{- $_ := set $settings $key "required" }}{{ $followers = append $followers $listener }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
 {{- $lackPlainUsers := list }}
 {{- range $listener, $names := $mechanisms }}
   {{- $prefix := printf "listener.name.%s." $listener }}
@@ -116,11 +128,23 @@ The facts about logins, as JSON:
 {{- end }}
 {{- dict "given" $given "settings" $settings "mechanisms" $mechanisms "hasLogins" $hasLogins "hasACLs" $hasACLs
   "isClosed" $isClosed "needsCertificate" $needsCertificate "takesCertificates" $takesCertificates
-  "copiesRegistry" $copiesRegistry "lackPlainUsers" $lackPlainUsers "unknown" $unknown | toJson }}
+  "copiesRegistry" $copiesRegistry "lackPlainUsers" $lackPlainUsers "unknown" $unknown
+  "followers" $followers | toJson }}
 {{- end }}
 
 {{/* Not empty if the chart's pods log in. */}}
 {{- define "troupe.hasLogins" }}{{ if (include "troupe.logins" . | fromJson).hasLogins }}true{{ end }}{{ end }}
+
+{{/* Not empty if the chart's console has rules that the nodes' own consoles would bypass. */}}
+{{- define "troupe.consoleHasRules" -}}
+{{- if .Values.console.enabled }}
+  {{- $config := .Values.console.config }}
+  {{- if or $config.oidc (has "--read-only" .Values.console.args) }}true{{ end }}
+  {{- range prepend ($config.clusters | default list) $config }}
+    {{- if or .roles .masks (get . "read-only") }}true{{ end }}
+  {{- end }}
+{{- end }}
+{{- end }}
 
 {{/* The port and the address at which they reach the cluster. */}}
 {{- define "troupe.ownPort" }}{{ ternary 9093 9092 (include "troupe.logins" . | fromJson).isClosed }}{{ end }}
@@ -139,6 +163,7 @@ The facts about logins, as JSON:
   {{- if and (hasKey $logins.settings "listener.name.http.ssl.client.auth") (hasPrefix "ssl.truststore." $base) }}
     {{- $listeners = append $listeners "http" }}
   {{- end }}
+  {{- if regexMatch "^ssl.(truststore|principal)" $base }}{{ $listeners = concat $listeners $logins.followers }}{{ end }}
 {{- end }}
 {{- range uniq $listeners }}
   {{- if not (hasKey $logins.given (printf "listener.name.%s.%s" . $base)) }}

@@ -43,6 +43,9 @@ listener.name.external.ssl.keystore.location: /etc/troupe/external-tls
 {{- $logins := include "troupe.logins" . | fromJson -}}
 {{- $_ := merge $settings $logins.settings (dict "auto.balance.enable" true "log.format" "json") -}}
 {{- if .Values.auth.enabled }}{{ $_ = set $settings "sasl.enabled.mechanisms" "SCRAM-SHA-512,SCRAM-SHA-256" }}{{ end -}}
+{{- if and (include "troupe.consoleHasRules" .) (not (hasKey $logins.given "console.enabled")) -}}
+{{- $_ = set $settings "console.enabled" false -}}
+{{- end -}}
 {{- range $name, $value := .Values.config -}}
 {{- if and (has $name $reserved) (or (not $value) (ne (toString $value) (get $settings $name))) -}}
 {{- fail (printf "config cannot set %s, because the chart derives it from other values" $name) -}}
