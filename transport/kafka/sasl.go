@@ -93,6 +93,10 @@ func (k *connection) stepLogin(c stage.Context, r *Request, token []byte, respon
 			r.After(c, keysBackoff, step)
 			return
 		}
+		if keysRead != nil && k.login.KeysUnknown() { // clients try again after a closed connection
+			r.Refuse(c, auth.ErrKeysUnknown)
+			return
+		}
 		k.decideLogin(c, r, token, respond)
 	}
 	step(c)
