@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"crypto/rand"
+	"slices"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -41,6 +42,7 @@ func (n *Node) openMesh(s *clusterInfo) error {
 	o := mesh.Options{Node: n.config.ID, Cluster: s.Cluster, Listen: s.listen, Advertise: c.Advertise, Join: remembered.appendTo(s.join, own),
 		Secret: s.secret, Bulk: c.Bulk, TLS: c.TLS.Config(), Log: n.log, PeerStops: n.peerStops, Tunnel: n.serveTunnel}
 	o.Limits.WindowMax[message.Bulk] = int(shares.LinkWindow.Of(memory.Limit()))
+	o.EncryptBulk = slices.ContainsFunc(n.config.Listeners, func(l Listener) bool { return l.tls != nil })
 	_, _ = rand.Read(o.Incarnation[:]) // it never fails (crypto/rand)
 	o.Receive = func(l stage.Envelope) {
 		<-n.actorsReady

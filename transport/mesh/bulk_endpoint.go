@@ -17,6 +17,8 @@ import (
 type bulkEndpoint struct {
 	token   [16]byte // new in every process
 	address string
+	// hasKey is set if the listener accepts TLS with a derived key. The hello's level shows that.
+	hasKey bool
 }
 
 // A stream begins with the handshake, and frames follow:

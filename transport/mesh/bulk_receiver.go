@@ -20,6 +20,7 @@ type bulkListener struct {
 	mesh            *Mesh
 	listener        net.Listener
 	endpoint        *bulkEndpoint
+	derivedTLS      *tls.Config   // for senders that encrypt without certificates
 	unauthenticated chan struct{} // one element for each stream before its handshake
 
 	mu     sync.Mutex
@@ -38,7 +39,12 @@ func openBulkListener(m *Mesh) (*bulkListener, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &bulkListener{mesh: m, listener: listener, endpoint: endpoint, unauthenticated: make(chan struct{}, unauthenticatedMax), conns: map[net.Conn]bool{}}, nil
+	derived, err := endpoint.serverConfig(m.opts.Secret)
+	if err != nil {
+		return nil, errors.Join(err, listener.Close())
+	}
+	return &bulkListener{mesh: m, listener: listener, endpoint: endpoint, derivedTLS: derived,
+		unauthenticated: make(chan struct{}, unauthenticatedMax), conns: map[net.Conn]bool{}}, nil
 }
 
 // accept accepts streams until the mesh is closed.
@@ -90,12 +96,8 @@ func (s *bulkListener) close() {
 }
 
 // serve reads a stream to its end.
-func (s *bulkListener) serve(conn net.Conn) {
-	from := conn
-	if secure := s.mesh.tls.Load(); secure != nil {
-		conn = tls.Server(conn, secure)
-	}
-	isTunnel, err := s.authenticate(conn)
+func (s *bulkListener) serve(from net.Conn) {
+	conn, isTunnel, err := s.authenticate(from)
 	<-s.unauthenticated
 	if isTunnel && err == nil {
 		s.mesh.serveTunnel(conn)
@@ -115,15 +117,19 @@ func (s *bulkListener) serve(conn net.Conn) {
 	}
 }
 
-func (s *bulkListener) authenticate(conn net.Conn) (isTunnel bool, err error) {
+// authenticate returns the stream of a connection after its handshake.
+func (s *bulkListener) authenticate(conn net.Conn) (stream net.Conn, isTunnel bool, err error) {
 	if err := conn.SetDeadline(time.Now().Add(s.mesh.opts.Limits.SilenceTimeout)); err != nil {
-		return false, err
+		return nil, false, err
 	}
-	isTunnel, err = s.endpoint.checkHandshake(conn)
+	stream, handshake, err := s.negotiate(conn)
+	if err == nil {
+		isTunnel, err = s.endpoint.checkHandshake(handshake)
+	}
 	if err != nil {
-		return false, err
+		return nil, false, err
 	}
-	return isTunnel, conn.SetDeadline(time.Time{})
+	return stream, isTunnel, conn.SetDeadline(time.Time{})
 }
 
 // bulkReceiver reads one stream.

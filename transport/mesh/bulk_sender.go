@@ -92,7 +92,7 @@ func (p *peer) connectBulk() bool {
 func (p *peer) dialBulk(at bulkEndpoint) bool {
 	ctx, cancel := context.WithTimeout(p.mesh.ctx, p.mesh.opts.Limits.SilenceTimeout)
 	defer cancel()
-	conn, err := p.mesh.dial(ctx, at.address)
+	conn, err := p.mesh.dialEndpoint(ctx, at)
 	if err == nil {
 		err = at.sendHandshake(conn)
 	}

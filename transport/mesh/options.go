@@ -40,6 +40,9 @@ type Options struct {
 	// TLS authenticates both ends of each connection between nodes, and serves as server and as
 	// client configuration; nil: plain TCP.
 	TLS *tls.Config
+	// EncryptBulk encrypts the bulk streams and tunnels that this node opens, if TLS is nil. Their
+	// keys are derived from Secret. The control lane stays plain.
+	EncryptBulk bool
 	// Log gets links that come up and break, and invalid frames; nil: they are dropped. NATS's own
 	// notices are logged at the debug level.
 	Log *slog.Logger

@@ -94,6 +94,7 @@ func (p *peer) receiveControl(f *link.Frame, now time.Time) (messages []link.Mes
 		messages = k.Receive(f, now)
 		if f.Kind == link.Hello && k.FromKnownSession(f) {
 			if endpoint, ok := decodeBulkEndpoint(f.Payload); ok {
+				endpoint.hasKey = k.PeerLevel() >= message.Level8
 				p.bulk.endpoint = endpoint
 			}
 		}

@@ -22,7 +22,7 @@ func (m *Mesh) OpenTunnel(ctx context.Context, to message.NodeID) (net.Conn, err
 	if !isUp {
 		return nil, errors.New("it is not connected to this node")
 	}
-	conn, err := m.dial(ctx, at.address)
+	conn, err := m.dialEndpoint(ctx, at)
 	if err != nil {
 		return nil, err
 	}
