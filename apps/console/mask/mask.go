@@ -107,7 +107,10 @@ func (m *Mask) HasFields() bool { return len(m.fields) > 0 }
 // Mentions reports whether an unstructured text contains the name of a masked field.
 func (m *Mask) Mentions(text string) bool {
 	text = normalize(text)
-	return slices.ContainsFunc(m.fields, func(field []string) bool { return strings.Contains(text, field[len(field)-1]) })
+	return slices.ContainsFunc(m.fields, func(field []string) bool {
+		_, _, found := cutName(text, field[len(field)-1])
+		return found
+	})
 }
 
 // normalize makes card_number, card-number and cardNumber the same name. Protobuf's JSON and many
@@ -131,7 +134,7 @@ func (m *Mask) covers(path []segment) bool {
 	}
 	return slices.ContainsFunc(m.fields, func(field []string) bool {
 		for _, s := range path {
-			field = field[max(matched(field, s.normal), s.matchWords(field)):]
+			field = field[max(matched(field, s.normal), s.matchWords(field), s.matchFolded(field)):]
 		}
 		return len(field) == 0
 	})

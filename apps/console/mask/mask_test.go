@@ -90,3 +90,19 @@ func TestAFieldIsFoundAmongTheWordsOfAName(t *testing.T) {
 		}
 	}
 }
+
+func TestAFieldIsFoundInFoldedNamesAndPlurals(t *testing.T) {
+	m := Rules{{Topics: []string{"t"}, Fields: []string{"email", "salary", "ssn", "pin", "card.number"}}}.For("t")
+	for want, documents := range map[bool]string{
+		true: `{"emailaddress":1} {"EMAILADDRESS":1} {"useremail":1} {"emails":[1]} {"ccemail":1} {"emailid":1}
+			{"old_useremails":1} {"salaries":1} {"customerssn":1} {"SSNHASH":1} {"pins":1} {"cards":[{"number":1}]}
+			{"creditcard":{"numbers":1}} {"creditcardnumberhash":1} {"payload":"{\"salaries\":1}"}`,
+		false: `{"mail":1} {"shipping":1} {"spin":1} {"classname":1} {"cards":[{"brand":1}]} {"numbers":1}`,
+	} {
+		for document := range strings.FieldsSeq(documents) {
+			if got := string(m.JSON([]byte(document))); strings.Contains(got, Placeholder) != want {
+				t.Error(got)
+			}
+		}
+	}
+}

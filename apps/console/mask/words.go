@@ -36,6 +36,50 @@ func (s segment) matchWords(field []string) (n int) {
 	return n
 }
 
+// shortFieldMax is the length up to which a field's name also occurs by chance, as id in paid.
+const shortFieldMax = 3
+
+// lookalikes are words that end with the name of a common field, and mean something else.
+var lookalikes = []string{"voicemail"}
+
+// matchFolded returns how many leading segments of a field the name has in the plural, or without
+// a boundary between words. Databases fold userEmail to useremail or USEREMAIL.
+func (s segment) matchFolded(field []string) (n int) {
+	for rest := s.normal; n < len(field); n++ {
+		before, after, found := cutName(rest, field[n])
+		switch {
+		case !found:
+			return n
+		case len(field[n]) <= shortFieldMax:
+			if !slices.ContainsFunc(words(s.written), func(word string) bool { return isAtEdge(word, field[n]) }) {
+				return n
+			}
+		case after == "ed", after == "" && slices.Contains(lookalikes, before+field[n]):
+			return n
+		}
+		rest = after
+	}
+	return n
+}
+
+// cutName is strings.Cut that also finds salary in salaries.
+func cutName(text, name string) (before, after string, found bool) {
+	before, after, found = strings.Cut(text, name)
+	if stem, isInflected := strings.CutSuffix(name, "y"); !found && isInflected {
+		return strings.Cut(text, stem+"ies")
+	}
+	return before, after, found
+}
+
+// isAtEdge reports whether a word is the plural of a short name, or joins it to what may be
+// another word.
+func isAtEdge(word, name string) bool {
+	const otherWordMin = 3
+	singular := strings.TrimSuffix(word, "s")
+	isJoined := strings.HasPrefix(word, name) || strings.HasSuffix(word, name) || strings.HasSuffix(singular, name)
+	return word == name || singular == name || (isJoined && len(word) >= len(name)+otherWordMin)
+}
+
 // words splits a name such as after_customerSSNHash2, and returns its words in lower case.
 func words(name string) (all []string) {
 	for part := range strings.FieldsFuncSeq(name, func(r rune) bool { return !unicode.In(r, unicode.L, unicode.N) }) {
