@@ -37,8 +37,12 @@ func (c *Console) auditedAction(r *http.Request) acl.Action {
 // deny refuses a route, and records that.
 func (c *Console) deny(w http.ResponseWriter, r *http.Request, principal, reason string, back web.Link) {
 	c.Audit.Denied(AuditClient(r, principal), r.URL.Path, c.auditedAction(r), reason)
-	c.site().WritePage(w, r, &web.Page{Title: "Not allowed", Status: http.StatusForbidden,
-		Blocks: []web.Block{web.Notice{Tone: web.Warning, Text: reason, Links: []web.Link{back}}}})
+	page := &web.Page{Title: "Not allowed", Status: http.StatusForbidden,
+		Blocks: []web.Block{web.Notice{Tone: web.Warning, Text: reason, Links: []web.Link{back}}}}
+	if strings.HasPrefix(principal, "OIDC:") { // a person who has lost their role sees no other page
+		page.Add(web.Custom{Template: "logout"})
+	}
+	c.site().WritePage(w, r, page)
 }
 
 // auditChange records who has confirmed a change, since brokers may see only the service user. A

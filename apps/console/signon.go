@@ -18,11 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/console/web"
 )
 
-const (
-	signOnPath = "/oidc-login"
-	// nextBytesMax keeps the cookie of a login attempt within the limit of browsers.
-	nextBytesMax = 1000
-)
+const signOnPath = "/oidc-login"
 
 // signOn has the sessions of people who have logged in at the identity provider. One session holds
 // for all clusters.
@@ -31,6 +27,8 @@ type signOn struct {
 	provider *sso.Provider
 	// roles has those of each cluster.
 	roles []*config.Roles
+	// long has the addresses to which logins in progress return, if they do not fit into a cookie.
+	long longAddresses
 }
 
 // principalOf returns a principal that cannot be taken for that of a Kafka user.
@@ -120,20 +118,18 @@ func portalAddress(given string) string {
 	if name != "" {
 		address = cleanPrefix(clustersPath+name) + address
 	}
-	if len(address) > nextBytesMax {
-		return "/"
-	}
 	return address
 }
 
 func (s *signOn) beginLogin(w http.ResponseWriter, r *http.Request) {
 	next := portalAddress(r.URL.Query().Get(nextKey))
-	attempt, err := s.provider.Begin(r.Context(), next, time.Now())
+	attempt, err := s.provider.Begin(r.Context(), shortAddress(next), time.Now())
 	if err != nil {
 		s.Audit.LoginFailed(AuditClient(r, ""), "", err.Error())
 		s.offerLogin(w, r, http.StatusBadGateway, next, err)
 		return
 	}
+	s.long.keep(attempt.State, next)
 	cookie := s.attemptCookie(attempt.State)
 	cookie.Value = attempt.Ticket
 	cookie.MaxAge = int(sso.AttemptLifetime.Seconds())
@@ -148,6 +144,7 @@ func (s *signOn) finishLogin(w http.ResponseWriter, r *http.Request) {
 		deleteCookie(w, cookie)
 	}
 	grant, next, err := s.provider.Finish(r.Context(), ticket, r.URL.Query())
+	next = s.long.complete(r.URL.Query().Get("state"), next)
 	if err != nil {
 		s.Audit.LoginFailed(AuditClient(r, ""), "", err.Error())
 		s.offerLogin(w, r, http.StatusUnauthorized, next, err)

@@ -247,11 +247,13 @@ func TestPeopleWithAServiceUserLoseTheirRolesAtARefresh(t *testing.T) {
 	disabled.expect(http.StatusUnauthorized, "Log in with SSO", "/topics", "") // not one more page
 	demoted.expect(http.StatusForbidden, "role editor", "/create-topic", "")
 	demoted.expect(http.StatusOK, "", "/topics", "")
+	s.setGroups("editor", "nobodies")
+	time.Sleep(1100 * time.Millisecond)
+	demoted.expect(http.StatusForbidden, "Log out", "/topics", "")
 
 	plain := startShared(t, "  refresh-interval: 5m", "-b", n.Addr)
 	c := newPortClient(t, plain.url)
 	c.expect(http.StatusUnauthorized, "no refresh token", plain.authorize(c, "viewer", strings.NewReplacer()), "")
-	startShared(t, "", "-b", n.Addr).expectLogged(t, "warning: a disabled account keeps its role")
 }
 
 func TestPeopleNeverGetAnotherLoginThanTheirToken(t *testing.T) {

@@ -101,11 +101,8 @@ func (r *Roles) check(provider *sso.Config) error {
 	return nil
 }
 
-// Warnings names what earlier releases have accepted, but is unsafe or matches nobody.
+// Warnings names what earlier releases have accepted, but matches nobody.
 func (f *File) Warnings() (all []string) {
-	if f.OIDC != nil && f.OIDC.RefreshInterval == 0 && f.OIDC.SessionLifetime == 0 && !f.OIDC.KeepsTokens {
-		all = append(all, "a disabled account keeps its role for up to eight hours: set oidc.refresh-interval: 5m")
-	}
 	for _, c := range append([]Cluster{{Policy: f.Policy}}, f.Clusters...) {
 		for role, m := range cmp.Or(c.Roles, &Roles{}).members {
 			for _, name := range m.Wildcards() {

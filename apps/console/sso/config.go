@@ -37,6 +37,9 @@ type Config struct {
 	LogoutURL        string        `yaml:"logout-url"`
 	// KeepsTokens is set if the console logs in to a cluster with people's access tokens.
 	KeepsTokens bool `yaml:"-"`
+
+	// hasDefaultScopes is set if the file has no scopes.
+	hasDefaultScopes bool
 }
 
 // IsPublic reports whether the provider is known to give an account to anybody.

@@ -49,7 +49,7 @@ func (p *Provider) Begin(ctx context.Context, next string, now time.Time) (Attem
 	state := p.derive("state", ticket)
 	options := []oauth2.AuthCodeOption{oidc.Nonce(p.derive("nonce", ticket)),
 		oauth2.S256ChallengeOption(p.derive("verifier", ticket))}
-	if p.config.refreshes() && p.config.Issuer == googleIssuer { // it has no scope offline_access
+	if p.config.Issuer == googleIssuer { // it has no scope offline_access
 		options = append(options, oauth2.AccessTypeOffline, oauth2.ApprovalForce)
 	}
 	return Attempt{Ticket: ticket, State: state, URL: e.oauth.AuthCodeURL(state, options...)}, nil

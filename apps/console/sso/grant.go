@@ -18,7 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/format/claim"
 )
 
-// refreshDefault is how often the tokens for brokers are refreshed if they last longer.
+// refreshDefault is how long a login counts until the provider has to confirm it.
 const refreshDefault = 5 * time.Minute
 
 var errNoRefreshToken = errors.New("the identity provider has issued no refresh token: " +
@@ -44,37 +44,33 @@ type grantState struct {
 	// identity has the claims of the last ID token.
 	identity        claims
 	access, refresh string
-	// due is the time of the next refresh. The zero time is never.
+	// due is the time of the next refresh.
 	due time.Time
 	// err is why the grant has ended.
 	err error
 }
 
-// refreshes reports whether logins are confirmed with the provider from time to time.
-func (c *Config) refreshes() bool { return c.RefreshInterval > 0 || c.KeepsTokens }
-
-// newGrant keeps the tokens only if they have a use.
 func (p *Provider) newGrant(person *Person, identity claims, tokens *oauth2.Token) (*Grant, error) {
-	g, state := &Grant{provider: p}, &grantState{person: person}
 	if p.config.RefreshInterval > 0 && tokens.RefreshToken == "" {
 		return nil, fmt.Errorf("oidc.refresh-interval is set, but %w", errNoRefreshToken)
 	}
-	if p.config.refreshes() {
-		state = p.stateOf(person, identity, tokens)
-	}
-	g.state.Store(state)
+	g := &Grant{provider: p}
+	g.state.Store(p.stateOf(person, identity, tokens))
 	return g, nil
 }
 
-// stateOf leaves half of a token's life for the brokers' connections to get the next one.
+// stateOf leaves half of a token's life for the brokers' connections to get the next one. A login
+// without a refresh token ends when it is due, so only a chosen session-lifetime extends it.
 func (p *Provider) stateOf(person *Person, identity claims, tokens *oauth2.Token) *grantState {
 	expiry := expiryOf(tokens)
 	wait, left := cmp.Or(p.config.RefreshInterval, refreshDefault), time.Until(expiry)
-	switch {
-	case expiry.IsZero() || !p.config.KeepsTokens:
+	switch isUsed := p.config.KeepsTokens && !expiry.IsZero(); {
 	case tokens.RefreshToken == "":
-		wait = left
-	default:
+		wait = cmp.Or(p.config.SessionLifetime, refreshDefault)
+		if isUsed {
+			wait = min(wait, left)
+		}
+	case isUsed:
 		wait = min(wait, left/2)
 	}
 	return &grantState{person: person, identity: identity, access: tokens.AccessToken, refresh: tokens.RefreshToken,
@@ -95,7 +91,7 @@ func expiryOf(tokens *oauth2.Token) time.Time {
 }
 
 func (s *grantState) isDue() bool {
-	return s.err == nil && !s.due.IsZero() && !time.Now().Before(s.due)
+	return s.err == nil && !time.Now().Before(s.due)
 }
 
 // Person returns who has logged in. The pointer changes when a refresh finds other claims.
@@ -148,7 +144,7 @@ func (g *Grant) refreshIfDue() {
 // refresh gets new tokens, and reads the person's groups again.
 func (p *Provider) refresh(last *grantState) (*grantState, error) {
 	if last.refresh == "" {
-		return nil, fmt.Errorf("the access token has expired, and %w", errNoRefreshToken)
+		return nil, fmt.Errorf("the login cannot be confirmed, since %w", errNoRefreshToken)
 	}
 	ctx := oidc.ClientContext(context.Background(), p.http) // the client has a timeout
 	tokens, err := p.discovered.Load().oauth.TokenSource(ctx, &oauth2.Token{RefreshToken: last.refresh}).Token()

@@ -77,7 +77,8 @@ func New(c Config, consoleURL string) (*Provider, error) {
 		}
 	}
 	c.GroupsClaim = cmp.Or(c.GroupsClaim, "groups")
-	if len(c.Scopes) == 0 {
+	c.hasDefaultScopes = len(c.Scopes) == 0
+	if c.hasDefaultScopes {
 		c.Scopes = []string{"profile", "email"}
 	}
 	if !slices.Contains(c.Scopes, oidc.ScopeOpenID) {
@@ -107,8 +108,9 @@ func (p *Provider) discover(ctx context.Context) (*endpoints, error) {
 		return nil, p.wrongIssuer("the identity provider calls itself", mismatch.Discovered)
 	}
 	var more struct {
-		Logout string `json:"end_session_endpoint"`
-		Keys   string `json:"jwks_uri"`
+		Logout string   `json:"end_session_endpoint"`
+		Keys   string   `json:"jwks_uri"`
+		Scopes []string `json:"scopes_supported"`
 	}
 	if err == nil {
 		err = found.Claims(&more)
@@ -121,6 +123,12 @@ func (p *Provider) discover(ctx context.Context) (*endpoints, error) {
 	}
 	e := &endpoints{Provider: found, logout: more.Logout, oauth: oauth2.Config{ClientID: p.config.ClientID, ClientSecret: p.secret,
 		Endpoint: found.Endpoint(), RedirectURL: p.ConsoleURL.String() + CallbackPath, Scopes: p.config.Scopes}}
+	// Most providers issue refresh tokens only for this scope. Keycloak always does, and refuses the
+	// scope to people without a role for it.
+	isKeycloak := strings.Contains(e.oauth.Endpoint.TokenURL, "/protocol/openid-connect/")
+	if p.config.hasDefaultScopes && !isKeycloak && slices.Contains(more.Scopes, oidc.ScopeOfflineAccess) {
+		e.oauth.Scopes = append(slices.Clone(e.oauth.Scopes), oidc.ScopeOfflineAccess)
+	}
 	if p.secret == "" {
 		e.oauth.Endpoint.AuthStyle = oauth2.AuthStyleInParams
 	}
