@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker"
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/controller"
 	"github.com/troupe-broker/troupe/actors/coordinator"
 	"github.com/troupe-broker/troupe/actors/coordinator/brain"
@@ -193,7 +194,7 @@ func (p *Parts) newStream(l setting.Layers) func(message.PartitionID) func() sta
 			SubjectBytes:        int(l.Number("nats.subjects.memory.bytes")),
 			SubjectsFollowLimit: l.FollowsLimit("nats.subjects.memory.bytes"),
 			Memory:              p.Usage.StreamIndexes, Unacked: p.Usage.NATSUnacked, Validator: p.Validator,
-			Traffic: p.Usage.Traffic})
+			Traffic: p.Usage.Traffic, Policy: access.NewPolicy(l)})
 	}
 }
 

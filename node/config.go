@@ -47,7 +47,9 @@ type Config struct {
 	Cluster    Cluster
 	// configuredUsers have their passwords in the configuration. hasSCRAM: a listener offers it.
 	configuredUsers []string
-	hasSCRAM        bool
+	// plainUsers are the configuredUsers of PLAIN, whose passwords no deletion ends.
+	plainUsers []string
+	hasSCRAM   bool
 	// storeURL is remote.storage.url in its normal form.
 	storeURL string
 	// env is the environment, whose KAFKA_OPTS can name a JAAS file.

@@ -109,6 +109,7 @@ func (c *Config) readPlain(listener string, module loginModule) (m auth.Mechanis
 			users[user] = module.Options[option]
 			c.notePassword(module, user, users[user])
 			c.configuredUsers = append(c.configuredUsers, user)
+			c.plainUsers = append(c.plainUsers, user)
 		}
 	}
 	if len(users) == 0 {

@@ -1,16 +1,13 @@
 package node
 
 import (
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -164,24 +161,7 @@ func TestRestoredStreamHasTheSubjectsOfItsMessagesInItsHistory(t *testing.T) {
 	must[jetstream.Stream](t)(js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "pay", Subjects: []string{"pay.>"}}))
 	must[*jetstream.PubAck](t)(js.Publish(t.Context(), "pay.vip.1", nil))
 	must[jetstream.Stream](t)(js.UpdateStream(t.Context(), jetstream.StreamConfig{Name: "pay", Subjects: []string{"pay.eu.>"}}))
-	request := func(to string, body []byte) []byte {
-		return must[*nats.Msg](t)(conn.Request(to, body, 20*time.Second)).Data
-	}
-	inbox := must[*nats.Subscription](t)(conn.SubscribeSync(nats.NewInbox()))
-	described := request("$JS.API.STREAM.SNAPSHOT.pay", fmt.Appendf(nil, `{"deliver_subject":%q}`, inbox.Subject))
-	var chunks [][]byte
-	for len(chunks) == 0 || len(chunks[len(chunks)-1]) > 0 {
-		m := must[*nats.Msg](t)(inbox.NextMsg(20 * time.Second))
-		chunks = append(chunks, m.Data)
-		_ = m.Respond(nil) // the last one has no reply
-	}
-	var begun server.JSApiStreamRestoreResponse
-	if err := errors.Join(js.DeleteStream(t.Context(), "pay"), json.Unmarshal(request("$JS.API.STREAM.RESTORE.pay", described), &begun)); err != nil {
-		t.Fatal(err)
-	}
-	for _, chunk := range chunks {
-		request(begun.DeliverSubject, chunk)
-	}
+	restoreStream(t, js, "pay")
 	administer(t, n, kmsg.NewPtrMetadataRequest(), func(img *image.Image) bool {
 		return img.Config(message.ResourceTopic, "pay")["nats.history"] == "pay.vip.>"
 	})

@@ -406,6 +406,7 @@ func (n *Node) openListeners(cluster *clusterInfo) error {
 	n.memory.add(shared.Memory.Uses)
 	n.memory.add(shared.Sessions.Uses)
 	shared.ConfiguredUsers = n.config.configuredUsers
+	shared.PlainUsers = n.config.plainUsers
 	shared.ShareSessions = kafka.NewShareSessions(l)
 	shared.ShareSessions.LimitMemory(shares.BatchIndexes.Of(memory.Limit()))
 	shared.RemotePace = kafka.NewRemotePace(l.Number("remote.fetch.paced.bytes.per.second"))

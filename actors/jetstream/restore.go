@@ -130,7 +130,7 @@ func (s *Stream) finishRestore(c stage.Context) {
 	next.Restoring = false
 	next.Stream = r.config
 	var history []message.ConfigOp
-	if more := r.subjects.History(); more != "" {
+	if more := r.subjects.History(r.History()); more != "" {
 		history = []message.ConfigOp{{Name: setting.NATSHistory, Op: int8(setting.Append), Value: &more}}
 	}
 	s.save(c, func(c stage.Context) {

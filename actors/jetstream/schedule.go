@@ -1,8 +1,11 @@
 package jetstream
 
 import (
+	"time"
+
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/troupe-broker/troupe/actors/jetstream/author"
 	"github.com/troupe-broker/troupe/actors/jetstream/content"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
@@ -19,7 +22,7 @@ func (s *Stream) publishScheduled(c stage.Context) {
 	}
 	for _, sequence := range due {
 		s.reader.queue(scheduled(sequence), sequence, func(c stage.Context, r *Record) {
-			if r == nil {
+			if r == nil || !s.authorMayRun(c, r) {
 				return
 			}
 			plan := *r
@@ -35,6 +38,27 @@ func (s *Stream) publishScheduled(c stage.Context) {
 			s.publishFor(c, &plan, &plan)
 		})
 	}
+}
+
+// scheduleWarnInterval is the least time between two warnings about the schedules of a stream.
+const scheduleWarnInterval = 10 * time.Minute
+
+// authorMayRun reports whether the author of a schedule still has its rights. A refused schedule is
+// due again later, so it continues when they return.
+func (s *Stream) authorMayRun(c stage.Context, plan *Record) bool {
+	img := imageOf(c)
+	if img == nil {
+		return false
+	}
+	run := author.Schedule{Author: plan.headerValue(author.Header), Topic: s.replica.leadership.TopicName,
+		Target: plan.headerValue(server.JSScheduleTarget), Source: plan.headerValue(server.JSScheduleSource)}
+	mayRun := run.MayRun(s.options.Policy, img)
+	if !mayRun && !c.Now().Before(s.carried.scheduleWarnAt) {
+		s.carried.scheduleWarnAt = c.Now().Add(scheduleWarnInterval)
+		c.Log().Warn("schedule paused, its author has lost access", "topic", run.Topic, "subject", plan.Subject,
+			"author", run.Author)
+	}
+	return mayRun
 }
 
 // scheduled is the sequence of a schedule as the owner of outputs.

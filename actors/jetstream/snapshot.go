@@ -56,7 +56,8 @@ func (t *transfers) startSnapshot(c stage.Context, q *apiRequest, ask *server.JS
 	cs *consumers) *server.ApiError {
 	n := &snapshot{Snapshot: backup.NewSnapshot(state.FirstSeq, state.LastSeq, ask.ChunkSize, ask.WindowSize, c.Now()),
 		id: randomName(c, 22), to: ask.DeliverSubject, writer: backup.NewWriter()}
-	if problem := beginBackup(c, n.writer, state, cs, !ask.NoConsumers); problem != nil {
+	saved := backup.State{StreamState: state, History: t.history(c)}
+	if problem := beginBackup(c, n.writer, saved, cs, !ask.NoConsumers); problem != nil {
 		return server.NewJSStreamSnapshotError(problem)
 	}
 	q.respond(c, &server.JSApiStreamSnapshotResponse{ApiResponse: q.header(), Config: &t.replica.definition.Stream, State: &state})
@@ -77,8 +78,23 @@ func (t *transfers) awaitClient(c stage.Context, n *snapshot) {
 	}
 }
 
+// history returns the nats.history for a restored stream, whose origins may be gone by then.
+func (t *transfers) history(c stage.Context) string {
+	img := imageOf(c)
+	if img == nil { // the node stops, and the backup fails
+		return ""
+	}
+	all := config.ContentsOf(t.replica.leadership.TopicName, func(topic string) map[string]string {
+		return img.Config(message.ResourceTopic, topic)
+	})
+	if len(all.Renames) == 0 { // the messages themselves show their subjects
+		return ""
+	}
+	return all.Without(config.Contents{Subjects: t.replica.definition.Stream.Subjects}).History()
+}
+
 // beginBackup writes what comes before the messages.
-func beginBackup(c stage.Context, w *backup.Writer, state server.StreamState, cs *consumers, withConsumers bool) error {
+func beginBackup(c stage.Context, w *backup.Writer, state backup.State, cs *consumers, withConsumers bool) error {
 	now := c.Now().UnixNano()
 	if !withConsumers {
 		state.Consumers = 0

@@ -5,6 +5,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/jetstream/consumer"
 	"github.com/troupe-broker/troupe/actors/jetstream/content"
@@ -36,6 +37,8 @@ type Options struct {
 	Traffic *ledger.Traffic
 	// Validator checks messages against schemas. Only topics that ask for that need it.
 	Validator *validation.Validator
+	// Policy decides on the authors of schedules; nil: there is no access control.
+	Policy *access.Policy
 }
 
 // carried is what outlives a failure of a stream's actor.
@@ -44,7 +47,9 @@ type carried struct {
 	// queued is what reportQueued has reported last.
 	queued int
 	// remoteWarnAt is when remoteReader.warn may log again.
-	remoteWarnAt   time.Time
+	remoteWarnAt time.Time
+	// scheduleWarnAt is when a paused schedule may be logged again.
+	scheduleWarnAt time.Time
 	memory         *indexMemory
 	consumerMemory *consumerMemory
 }

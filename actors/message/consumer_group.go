@@ -36,6 +36,8 @@ type ConsumerGroupHeartbeat struct {
 	Hold             HeartbeatHold
 	// Visible reports whether the client may know a topic. nil: it may know all.
 	Visible func(topic string) bool
+	// Rights is comparable, and differs between two heartbeats if the results of Visible can.
+	Rights any
 }
 
 // ConsumerGroupHeartbeatResponse answers ConsumerGroupHeartbeat.

@@ -6,7 +6,7 @@ type Login struct {
 	// Token is the id of a delegation token; empty for a password.
 	Token string
 	// SCRAMUser and StoredKey identify a password. StoredKey is empty for the password in a node's
-	// settings, which counts while the cluster has no user of that name.
+	// settings, which counts until the cluster gets a user of that name.
 	SCRAMUser
 	StoredKey string
 	// Now is when the request was made, in milliseconds since 1970.
@@ -19,6 +19,8 @@ type Logins interface {
 	Credential(user string, mechanism SCRAMMechanism) *SCRAMCredential
 	// DelegationToken returns nil if there is none.
 	DelegationToken(id string) *DelegationToken
+	// WasDeleted reports whether the cluster has deleted a user of that name.
+	WasDeleted(user string) bool
 }
 
 // RevokedLogin is the message for a client whose login no longer counts.
@@ -33,7 +35,8 @@ func (l *Login) Revoked(all Logins) bool {
 		t := all.DelegationToken(l.Token)
 		return t == nil || t.Expires <= l.Now
 	case l.StoredKey == "":
-		return all.Credential(l.User, SCRAMSHA256) != nil || all.Credential(l.User, SCRAMSHA512) != nil
+		return all.Credential(l.User, SCRAMSHA256) != nil || all.Credential(l.User, SCRAMSHA512) != nil ||
+			all.WasDeleted(l.User)
 	}
 	c := all.Credential(l.User, l.Mechanism)
 	return c == nil || c.StoredKey != l.StoredKey

@@ -5,7 +5,7 @@
 // encode no-break spaces and combining accents differently, so troupe user rejects passwords that
 // contain them.
 //
-// Deleting a user does not revoke a password in sasl.jaas.config, so the command and the console
+// Deleting a user does not revoke a PLAIN password in the settings, so the command and the console
 // warn of one. They also warn before the first ACL closes an open resource. The commands warn on
 // standard error and continue, at a terminal after eight seconds in which the user can cancel.
 package security

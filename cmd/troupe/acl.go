@@ -157,7 +157,8 @@ func newACLRemove() *cobra.Command {
 			}
 			return b.withClient(c.Context(), func(client *kgo.Client) error {
 				removed, err := security.RemoveRules(c.Context(), client, filters...)
-				if err == nil && len(removed) == 0 {
+				// Deleting a user has removed its rules already.
+				if err == nil && len(removed) == 0 && !security.WasDeleted(c.Context(), client, r.Principal) {
 					err = errors.New("there is no such rule: 'troupe acl list' shows those there are")
 				}
 				if err != nil {

@@ -103,17 +103,25 @@ asks at the terminal, or reads the standard input. The cluster stores only what 
 
 func newUserDelete() *cobra.Command {
 	var b clusterAddress
+	var keepsACLs bool
 	c := &cobra.Command{
 		Use: "delete NAME...", Short: "Delete users", Args: cobra.MinimumNArgs(1),
-		Long: `Delete users. They cannot log in any more, and their delegation tokens are revoked. Their ACLs are kept.
+		Long: `Delete users. They cannot log in any more, and their delegation tokens are revoked.
 Their open Kafka connections end, unless deleted.user.disconnect.enable is false.
+
+The ACLs that allow them something are removed, so that a later user of that name does not inherit them.
+One that is the last ACL of a resource becomes a deny, if the resource would otherwise be open to everyone.
 
 For a name without a password in the cluster, such as that of a certificate, the command revokes the delegation tokens.`,
 		Example: `  troupe user delete anna
   troupe user delete anna 'Jörg Müller'`,
 		RunE: connected(b.withClient, func(c *cobra.Command, client *kgo.Client, names []string) error {
+			remove := security.DeleteUserAndRights
+			if keepsACLs {
+				remove = security.DeleteUserWithWarning
+			}
 			return reportEach(c, names, func(name string) error {
-				warning, err := security.DeleteUserWithWarning(c.Context(), client, name)
+				warning, err := remove(c.Context(), client, name)
 				if warning != "" {
 					printEscaped(c.ErrOrStderr(), "warning: %s: %s\n", name, warning)
 				}
@@ -122,5 +130,6 @@ For a name without a password in the cluster, such as that of a certificate, the
 		}),
 	}
 	b.flag(c)
+	c.Flags().BoolVar(&keepsACLs, "keep-acls", false, "keep the ACLs, for a user who goes on with a certificate or OAuth")
 	return c
 }

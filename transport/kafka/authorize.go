@@ -16,10 +16,11 @@ import (
 // allowed.
 
 // accessCache has the decisions about a connection's client. They hold until an ACL, the
-// principal or its groups change.
+// principal, its groups or the subjects of a stream change.
 type accessCache struct {
 	client    access.Client
 	rules     image.ACLVersion
+	settings  image.ConfigVersion
 	decisions map[access.Action]access.Decision
 }
 
@@ -35,11 +36,15 @@ func (k *connection) decide(img *image.Image, a access.Action) access.Decision {
 		return access.Decision{Allowed: true, Reason: access.NotConfigured}
 	}
 	s := k.currentAccess(img)
+	if s.settings != img.ConfigVersion() {
+		s.settings = img.ConfigVersion()
+		clear(s.decisions)
+	}
 	d, ok := s.decisions[a]
 	if ok {
 		return d
 	}
-	d = k.opts.policy.Decide(img, s.client, a)
+	d = viewer{k.opts.policy, img, s.client}.decide(a)
 	if len(a.Name) <= cachedNameMax {
 		if len(s.decisions) >= cachedDecisionsMax {
 			clear(s.decisions)
@@ -211,9 +216,9 @@ func (r *Request) authorizedOperations(kind kmsg.ACLResourceType, name string) i
 	if r.conn.opts.policy == nil {
 		return operations
 	}
-	allowed, client := int32(0), r.conn.currentAccess(r.Image).client
+	allowed, v := int32(0), r.viewer()
 	for op := range kmsg.ACLOperation(32) {
-		if operations&(1<<op) != 0 && r.conn.opts.policy.Decide(r.Image, client, access.Action{Operation: op, Type: kind, Name: name}).Allowed {
+		if operations&(1<<op) != 0 && v.may(op, kind, name) {
 			allowed |= 1 << op
 		}
 	}

@@ -29,7 +29,7 @@ func onConsumerGroupHeartbeat(c stage.Context, r *Request, q *kmsg.ConsumerGroup
 	ask := &message.ConsumerGroupHeartbeat{Group: q.Group, Member: q.MemberID, MemberEpoch: q.MemberEpoch, Instance: stringOrEmpty(q.InstanceID), Rack: stringOrEmpty(q.RackID),
 		RebalanceTimeout: millis(q.RebalanceTimeoutMillis), Topics: q.SubscribedTopicNames, Pattern: q.SubscribedTopicRegex, Assignor: stringOrEmpty(q.ServerAssignor),
 		OwnedPartitions: ownedPartitions(r.Image, q), ClientID: r.ClientID(), Host: r.clientHost(),
-		Hold: r.conn.holding(), Visible: r.visibleTopics()}
+		Hold: r.conn.holding(), Visible: r.visibleTopics(), Rights: r.viewer().version()}
 	sendHeartbeat(c, r, q.Group, q.MemberID, ask, ask.Hold, func(c stage.Context, beat *message.ConsumerGroupHeartbeatResponse, code message.Code) {
 		if code != message.OK {
 			beat = &message.ConsumerGroupHeartbeatResponse{Code: code}

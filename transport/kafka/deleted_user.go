@@ -12,11 +12,13 @@ import (
 )
 
 // A deleted user's connection ends at its next request or response, and so does one whose password
-// has changed. An idle connection has no access to lose, so no timer watches it.
+// has changed or whose signing key was withdrawn. An idle connection has no access to lose, so no
+// timer watches it.
 
 var (
 	errUserDeleted     = errors.New("the user was deleted, or the delegation token revoked")
 	errPasswordChanged = errors.New("the password has changed since the login")
+	errKeyWithdrawn    = errors.New("the key that has signed the token was withdrawn")
 )
 
 // loginOwner is what the metadata had of a SASL client's user at the login.
@@ -48,15 +50,21 @@ func (o *loginOwner) hasOtherPassword(img *image.Image, login *message.Login) bo
 	return o.token == "" && img.User(o.name).Exists && login.Revoked(img)
 }
 
-// checkOwner returns an error if the connection has to end because its user was deleted, or its
-// password changed.
+// checkOwner returns an error if the connection has to end because its user was deleted, its
+// password changed or its signing key withdrawn.
 func (k *connection) checkOwner(img *image.Image) (err error) {
 	o := k.owner
-	if o == nil || o.checked == img.LoginVersion() {
+	if o == nil {
+		return nil
+	}
+	hasLostKey := k.login.HasLostKey()
+	if o.checked == img.LoginVersion() && !hasLostKey {
 		return nil
 	}
 	isDeleted, isChanged := o.isDeleted(img), o.hasOtherPassword(img, k.login.Login(time.Time{}))
 	switch {
+	case hasLostKey && k.resolveSettings(img).layers.Bool(setting.DeletedUserDisconnect):
+		err = errKeyWithdrawn
 	case !isDeleted && !isChanged:
 		o.checked = img.LoginVersion()
 	case isDeleted && k.resolveSettings(img).layers.Bool(setting.DeletedUserDisconnect):

@@ -65,6 +65,8 @@ type Options struct {
 	SASL *auth.Settings
 	// ConfiguredUsers have a password in the settings of any listener of this node.
 	ConfiguredUsers []string
+	// PlainUsers are the ConfiguredUsers of PLAIN.
+	PlainUsers []string
 
 	conversionMemory *budget        // for the old message formats; nil: nothing is counted
 	principal        string         // that of the client's certificate; empty: it has none

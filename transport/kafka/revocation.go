@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -67,4 +69,12 @@ func (r *Request) followOwnPassword(m *message.AlterSCRAMCredentials, all []mess
 			login.OwnPasswordSet(&m.Upsertions[i])
 		}
 	}
+}
+
+// keepsConfiguredPassword reports whether a password in the node's settings outlasts the deletion
+// of a user. An initial password for SCRAM has ended for good once the cluster has stored the user.
+func (r *Request) keepsConfiguredPassword(user string) bool {
+	isInitial := slices.Contains(r.conn.opts.ConfiguredUsers, user) &&
+		!r.Image.User(user).Exists && !r.Image.WasDeleted(user)
+	return isInitial || slices.Contains(r.conn.opts.PlainUsers, user)
 }

@@ -1,8 +1,6 @@
 package kafka
 
 import (
-	"slices"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
@@ -91,6 +89,9 @@ func describeUser(img *image.Image, name string, twice bool) describedUser {
 	if len(u.CredentialInfos) == 0 {
 		u.ErrorCode = int16(message.ResourceNotFound)
 		u.ErrorMessage = stringOrNil("Attempt to describe a user credential that does not exist: " + name)
+		if img.WasDeleted(name) {
+			*u.ErrorMessage += message.DeletedUserNote
+		}
 	}
 	return u
 }
@@ -116,7 +117,7 @@ func onAlterUserSCRAM(c stage.Context, r *Request, q *kmsg.AlterUserSCRAMCredent
 		r.followOwnPassword(ask, all)
 		for i, p := range all {
 			isDeleted := (p.Code == message.OK || p.Code == message.ResourceNotFound) && i < len(ask.Deletions)
-			if isDeleted && slices.Contains(r.conn.opts.ConfiguredUsers, users[i]) {
+			if isDeleted && r.keepsConfiguredPassword(users[i]) {
 				p.Message = message.ConfiguredPasswordStays
 			}
 			if !answered[users[i]] { // all alterations of a user get the same error

@@ -34,11 +34,14 @@ type streamRules struct {
 	// producer decides on the headers that act on other messages; nil: there is no access control.
 	// They may do so in a copy of the stream, or after its settings have changed.
 	producer *rights.Producer
+	// hasSchedules is set if a record's headers can make it a schedule.
+	hasSchedules bool
 }
 
 func newStreamRules(t *setting.Topic) (r streamRules) {
 	r.isStream = t.NATSStream != "" || t.NATSSubjects != ""
 	s := setting.ParseStream(t.NATSStream)
+	r.hasSchedules = s.Config.AllowsSchedules
 	subjects := setting.Subjects(t.NATSSubjects)
 	r.prefix = setting.KeyPrefix(t.NATSPrefix, t.NATSSubjects, t.NATSStream)
 	switch {
@@ -152,6 +155,9 @@ func (r *streamRules) checkHeaders(topic string, b record.Batch, most int64) *re
 	defer records.Close()
 	var one record.Record
 	for records.NextRecord(&one, most) {
+		if refusal := r.checkAuthor(one.Headers); refusal != nil {
+			return refusal
+		}
 		var h record.Header
 		for headers := one.Headers; headers.Next(&h); {
 			if a, lacks := r.producer.Lacks(topic, h); lacks {
@@ -166,4 +172,17 @@ func (r *streamRules) checkHeaders(topic string, b record.Batch, most int64) *re
 			Message: fmt.Sprintf("the stream of the topic %s takes batches of up to %d bytes before compression", topic, checkedBytesMax)}
 	}
 	return nil
+}
+
+// checkAuthor refuses a schedule that would outlast its producer's rights.
+func (r *streamRules) checkAuthor(headers record.Headers) *record.ProduceError {
+	if !r.hasSchedules {
+		return nil
+	}
+	missing := r.producer.MissingAuthor(headers)
+	if missing == "" {
+		return nil
+	}
+	return &record.ProduceError{Code: int16(message.PolicyViolation),
+		Message: "a schedule runs with the rights of its author: give the record the header " + missing}
 }

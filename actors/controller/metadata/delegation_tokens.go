@@ -39,8 +39,13 @@ func (t *task) removeTokensOf(user string) bool {
 	if t.image().Credential(user, message.SCRAMSHA256) != nil || t.image().Credential(user, message.SCRAMSHA512) != nil {
 		return false
 	}
+	return t.removeTokens(isTokenOf(user))
+}
+
+// isTokenOf returns a function that reports whether a user owns a token, or has created it.
+func isTokenOf(user string) func(*message.DelegationToken) bool {
 	principal := "User:" + user
-	return t.removeTokens(func(old *message.DelegationToken) bool { return old.Owner == principal || old.Requester == principal })
+	return func(t *message.DelegationToken) bool { return t.Owner == principal || t.Requester == principal }
 }
 
 func (t *task) alterToken(m *message.AlterDelegationToken) message.Problem {

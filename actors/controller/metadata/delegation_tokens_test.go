@@ -83,3 +83,29 @@ func TestRevokedLoginsChangeNothing(t *testing.T) {
 	}
 	expectCodes(t, ask[*message.Results](s, deleteBob), message.ResourceNotFound)
 }
+
+func TestAChangedPasswordEndsTokens(t *testing.T) {
+	s := newSecurityTest(t)
+	for _, step := range []struct {
+		mechanism message.SCRAMMechanism
+		key       string
+		ends      bool
+	}{{1, "first", true}, {2, "second mechanism", false}, {1, "first", false}, {1, "changed", true}} {
+		for id, of := range map[string][2]string{"own": {"User:ann", "User:bob"}, "made": {"User:bob", "User:ann"},
+			"other": {"User:bob", "User:bob"}} {
+			token := message.DelegationToken{ID: id, Owner: of[0], Requester: of[1], Expires: 10, MaxExpires: 20}
+			create := &message.AlterDelegationToken{Token: token, Create: s.img.DelegationToken(id) == nil}
+			expectCodes(t, ask[*message.Results](s, create), message.OK)
+		}
+		set := []message.SCRAMCredential{{User: "ann", Mechanism: step.mechanism, Iterations: 4096,
+			StoredKey: step.key, ServerKey: "k"}}
+		expectCodes(t, ask[*message.Results](s, &message.AlterSCRAMCredentials{Upsertions: set}), message.OK)
+		want := 3
+		if step.ends {
+			want = 1
+		}
+		if n := s.img.DelegationTokenCount(); n != want || s.img.DelegationToken("other") == nil {
+			t.Errorf("%+v leaves %d tokens", step, n)
+		}
+	}
+}

@@ -52,6 +52,7 @@ type consumerMember struct {
 	subscriptionWritten bool
 	// droppedHolds counts how often the connection was lost while a heartbeat was held.
 	droppedHolds uint8
+	sight        sight
 
 	// epoch is the member epoch, which follows the target's.
 	epoch, previousEpoch int32
@@ -147,7 +148,7 @@ func (k *consumerGroup) topicsOfMember(c *consumerMember) []string {
 	if c.pattern == "" || p == nil {
 		return c.topicNames
 	}
-	all := slices.Concat(c.topicNames, p.topics)
+	all := append(slices.DeleteFunc(slices.Clone(p.topics), c.sight.hides), c.topicNames...)
 	slices.Sort(all)
 	return slices.Compact(all)
 }

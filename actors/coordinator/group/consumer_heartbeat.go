@@ -211,11 +211,10 @@ func (c *consumerMember) validateEpoch(m *message.ConsumerGroupHeartbeat) *apiEr
 func (g *Groups) updateMember(now time.Time, o *Group, c *consumerMember, m *message.ConsumerGroupHeartbeat) {
 	was := *c
 	c.applyHeartbeat(m)
-	learned := o.consumerGroup.setVisible(c.pattern, m.Visible)
+	hasOtherRights := o.consumerGroup.takeRights(c, m, c.pattern != was.pattern)
 	g.memberUpdated(now, o, c, &was)
-	if learned && c.pattern == was.pattern {
-		g.resolvePattern(now, o, c.pattern)
-		g.reassignIfChanged(now, o, nil)
+	if hasOtherRights && c.pattern == was.pattern {
+		g.followRights(now, o, c, &was)
 	}
 }
 

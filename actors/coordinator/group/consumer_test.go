@@ -483,6 +483,47 @@ func TestPatternsLeaveOutHiddenTopics(t *testing.T) {
 	expect(t, "after a restart", len(a.owned), 3)
 }
 
+func TestPatternsFollowTheRightsOfEachMember(t *testing.T) {
+	s := newHarness(t)
+	s.topic("open", 1, 2)
+	s.topic("secret", 2, 2)
+	withRights := func(m *message.ConsumerGroupHeartbeat, hidden string) *message.ConsumerGroupHeartbeat {
+		m.Visible = func(topic string) bool { return topic != hidden }
+		m.Rights = hidden
+		return m
+	}
+	enter := func(id string) *testConsumer {
+		m := withRights(joining(id), "secret")
+		m.Topics = nil
+		m.Pattern = new(".*")
+		return s.enter(m)
+	}
+	a, b := enter("a"), enter("b")
+	secrets := func(hiddenFromA, hiddenFromB string) string {
+		for range 4 {
+			for i, c := range []*testConsumer{a, b} {
+				m := withRights(c.plain(), []string{hiddenFromA, hiddenFromB}[i])
+				m.OwnedPartitions = append([]message.PartitionID{}, c.owned...)
+				c.send(m)
+			}
+		}
+		count := func(c *testConsumer) int {
+			isOpen := func(p message.PartitionID) bool { return p.Topic[15] == 1 }
+			return len(slices.DeleteFunc(slices.Clone(c.owned), isOpen))
+		}
+		expect(t, "open partitions", len(a.owned)+len(b.owned)-count(a)-count(b), 2)
+		return fmt.Sprint(count(a), count(b))
+	}
+	expect(t, "at first", secrets("secret", "secret"), "0 0")
+	epoch := s.groups.byName["g"].consumerGroup.epoch
+	s.again()
+	expect(t, "after a restart", secrets("secret", "secret"), "0 0")
+	expect(t, "the epoch after a restart", s.groups.byName["g"].consumerGroup.epoch, epoch)
+	expect(t, "granted to a", secrets("", "secret"), "2 0")
+	expect(t, "moved to b", secrets("secret", ""), "0 2")
+	expect(t, "revoked", secrets("secret", "secret"), "0 0")
+}
+
 // TestConsumersAreReplayed checks that a replay of the log restores the state (S69).
 func TestConsumersAreReplayed(t *testing.T) {
 	s := newHarness(t)

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"time"
+
+	"github.com/troupe-broker/troupe/actors/message"
 )
 
 // pattern is a regular expression that members subscribe by, with the topics that it matched when
@@ -13,9 +15,37 @@ type pattern struct {
 	topics          []string       // ascending
 	metadataVersion int64          // of the metadata that topics is from
 	resolvedAt      int64          // milliseconds
-	// visible reports whether the subscriber that sent the last heartbeat may know a topic. nil: it
-	// may know all, or there was no heartbeat since the log was replayed.
+	// matches are all topics that match, ascending. topics has only the ones that a subscriber may
+	// know. It is not stored.
+	matches []string
+}
+
+// sight is what a member may know of the topics that its pattern matches. It is not stored.
+type sight struct {
+	// isKnown is false until the member's first heartbeat after a replay.
+	isKnown bool
+	// visible and rights are from the member's last heartbeat. visible is nil without access control.
 	visible func(topic string) bool
+	rights  any
+	// hidden are the matches that are never assigned to the member, ascending.
+	hidden []string
+}
+
+// decide finds the hidden ones among a pattern's matches. Its decisions about decided stay.
+func (s *sight) decide(matches, decided []string) {
+	var hidden []string
+	for i := 0; s.visible != nil && i < len(matches); i++ {
+		_, isDecided := slices.BinarySearch(decided, matches[i])
+		if (isDecided && s.hides(matches[i])) || (!isDecided && !s.visible(matches[i])) {
+			hidden = append(hidden, matches[i])
+		}
+	}
+	s.hidden = hidden
+}
+
+func (s *sight) hides(topic string) bool {
+	_, found := slices.BinarySearch(s.hidden, topic)
+	return found
 }
 
 func compilePattern(text string) (*regexp.Regexp, error) {
@@ -46,20 +76,26 @@ func (k *consumerGroup) sortedPatterns() []string {
 	return texts
 }
 
-// setVisible takes over which topics the subscribers of a pattern may know. It returns true if that
-// was unknown.
-func (k *consumerGroup) setVisible(text string, visible func(string) bool) bool {
-	if text == "" || visible == nil {
+// takeRights takes over the rights in a member's heartbeat, and reports whether that changes which
+// matches of its pattern the member may know.
+func (k *consumerGroup) takeRights(c *consumerMember, m *message.ConsumerGroupHeartbeat, hasNewPattern bool) bool {
+	was := c.sight
+	c.sight = sight{isKnown: true, visible: m.Visible, rights: m.Rights, hidden: was.hidden}
+	p := k.patterns[c.pattern]
+	if p == nil || (was.isKnown && was.rights == m.Rights && !hasNewPattern) {
 		return false
 	}
-	p := k.patterns[text]
-	if p == nil {
-		p = &pattern{}
-		k.patterns[text] = p
+	c.sight.decide(p.matches, nil)
+	return !was.isKnown || !slices.Equal(was.hidden, c.sight.hidden)
+}
+
+// followRights assigns again if a member's new rights change its topics. was is the member before.
+func (g *Groups) followRights(now time.Time, o *Group, c, was *consumerMember) {
+	before := o.consumerGroup.topicsOfMember(was)
+	g.selectTopics(now, o, c.pattern)
+	if !slices.Equal(before, o.consumerGroup.topicsOfMember(c)) {
+		g.reassign(now, o)
 	}
-	unknown := p.visible == nil
-	p.visible = visible
-	return unknown
 }
 
 // resolvePattern finds the topics that a pattern matches now, and writes a record if they have
@@ -73,9 +109,33 @@ func (g *Groups) resolvePattern(now time.Time, o *Group, text string) {
 	if p.regex == nil {
 		p.regex, _ = compilePattern(text)
 	}
-	var found []string
+	decided := p.matches
+	p.matches = nil
 	for name := range g.cluster.TopicNames() {
-		if p.regex != nil && p.regex.MatchString(name) && (p.visible == nil || p.visible(name)) {
+		if p.regex != nil && p.regex.MatchString(name) {
+			p.matches = append(p.matches, name)
+		}
+	}
+	for _, c := range o.consumerGroup.members {
+		if c.pattern == text {
+			c.sight.decide(p.matches, decided)
+		}
+	}
+	g.selectTopics(now, o, text)
+}
+
+// selectTopics keeps the matches of a pattern that any subscriber may know. One whose rights are
+// unknown keeps the topics that were selected, and adds none.
+func (g *Groups) selectTopics(now time.Time, o *Group, text string) {
+	k := o.consumerGroup
+	p := k.patterns[text]
+	var found []string
+	for _, name := range p.matches {
+		_, wasSelected := slices.BinarySearch(p.topics, name)
+		maySee := func(c *consumerMember) bool {
+			return c.pattern == text && !c.sight.hides(name) && (wasSelected || c.sight.isKnown)
+		}
+		if slices.ContainsFunc(k.members, maySee) {
 			found = append(found, name)
 		}
 	}

@@ -26,6 +26,7 @@ import (
 	"io"
 
 	"github.com/klauspost/compress/s2"
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats-server/v2/server/archive"
 )
 
@@ -34,6 +35,13 @@ const (
 	StateName      = "state.json"
 	ConsumerPrefix = "consumers/"
 )
+
+// State is the first entry of a backup. A NATS server ignores History.
+type State struct {
+	server.StreamState
+	// History is a value of nats.history: the subjects of the messages before they were renamed.
+	History string `json:"troupe_history,omitempty"`
+}
 
 // Entry is an entry of a backup: a message with its sequence, or something in JSON.
 type Entry struct {

@@ -43,7 +43,7 @@ type Restore struct {
 	// reader is nil if no client sends the backup.
 	reader *Reader
 	// state is the first entry of the backup; nil: it has not arrived.
-	state     *server.StreamState
+	state     *State
 	consumers []Consumer
 
 	builder *record.Builder
@@ -104,6 +104,9 @@ func (r *Restore) Started() time.Time { return r.started }
 
 // Bytes returns how much the client has sent.
 func (r *Restore) Bytes() int64 { return r.bytes }
+
+// History returns State.History, once the restore has read that.
+func (r *Restore) History() string { return r.state.History }
 
 // Consumers returns the consumers that were read.
 func (r *Restore) Consumers() []Consumer { return r.consumers }

@@ -48,11 +48,13 @@ func (r *RestoredSubjects) Add(s string) {
 	}
 }
 
-// History returns the value of nats.history for the messages so far.
-func (r *RestoredSubjects) History() string {
-	c := Contents{Subjects: r.renamed}
+// History returns the value of nats.history for the messages so far. saved is the value in the
+// backup, which alone shows the subjects that messages had before they were renamed.
+func (r *RestoredSubjects) History(saved string) string {
+	c := ParseHistory(saved)
+	c.Subjects = append(c.Subjects, r.renamed...)
 	if r.others != "" {
-		c.Subjects = append([]string{r.others}, r.renamed...)
+		c.Subjects = append(c.Subjects, r.others)
 	}
 	return c.History()
 }

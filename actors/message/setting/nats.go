@@ -54,6 +54,7 @@ type Stream struct {
 		MaxBytes  int64            `json:"max_bytes"`
 		// RefusesPerSubject is set if a full subject keeps its messages, and refuses new ones.
 		RefusesPerSubject bool `json:"discard_new_per_subject"`
+		AllowsSchedules   bool `json:"allow_msg_schedules"`
 	} `json:"config"`
 }
 

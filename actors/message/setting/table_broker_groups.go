@@ -49,7 +49,7 @@ var brokerGroups = []Setting{
 	{Name: "group.consumer.assignment.interval.ms", Type: Int, Default: "1000", Min: 0, MinSet: true, Dynamic: ClusterWide, NoEffect: true,
 		Doc: "Minimum time between two assignments of a consumer group."},
 	{Name: "group.consumer.regex.refresh.interval.ms", Type: Int, Default: "600000", Min: 10000, MinSet: true, NoEffect: true,
-		Doc: "Interval at which subscriptions by pattern are resolved again."},
+		Doc: "Interval at which patterns are resolved again. Troupe does so when topics or rights change."},
 	{Name: "group.share.session.timeout.ms", Type: Int, Default: "45000", Min: 1, MinSet: true,
 		Doc: "Time without a heartbeat after which a share group removes a member."},
 	{Name: "group.share.heartbeat.interval.ms", Type: Int, Default: "5000", Min: 1, MinSet: true,

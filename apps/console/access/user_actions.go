@@ -147,10 +147,11 @@ func planDeleteUser(r *web.Request) (*web.Change, error) {
 		return nil, err
 	}
 	change := &web.Change{Question: "Delete user " + u.Name + "?", Button: "Delete user", Destroys: true, Back: userURL(u.Name),
-		Lead:     "The user cannot log in any more, and the user's delegation tokens end. The user's ACLs and quotas remain.",
+		Lead: "The user cannot log in any more, and loses all delegation tokens and the ACLs that allow something. " +
+			"Denies and quotas remain.",
 		Commands: []text.Command{r.Command("user delete", []string{u.Name})}, Basis: fmt.Sprint(u),
 		Do: func(r *web.Request) (web.Done, error) {
-			warning, err := security.DeleteUserWithWarning(r.Context(), r.User.Kafka, u.Name)
+			warning, err := security.DeleteUserAndRights(r.Context(), r.User.Kafka, u.Name)
 			done := strings.TrimSpace("The user " + u.Name + " is deleted. " + warning)
 			return web.Done{Message: done, URL: web.URL("users")}, err
 		}}

@@ -29,6 +29,8 @@ func (d directory) Credential(user string, mechanism message.SCRAMMechanism) *me
 	return nil
 }
 
+func (directory) WasDeleted(string) bool { return false }
+
 func (d directory) DelegationToken(id string) *message.DelegationToken {
 	if id != "token" {
 		return nil

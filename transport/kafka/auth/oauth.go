@@ -99,7 +99,7 @@ func (e *oauthExchange) step(env *Environment, message []byte) (outcome, error) 
 	if id != "" && id != user {
 		return outcome{claimed: user}, errAuthorizationID
 	}
-	withdrawn := func() bool { return e.rules.lacksKey(token) }
+	withdrawn := e.rules.watchKey(token)
 	return outcome{answer: []byte{}, user: user, claimed: user, groups: bearer.Groups,
 		expires: e.rules.sessionEnd(env.Now, bearer), proof: proof{withdrawn: withdrawn}}, nil
 }

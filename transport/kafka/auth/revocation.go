@@ -30,8 +30,11 @@ func (a *Authenticator) Login(now time.Time) *message.Login { return a.proof.at(
 
 // Revoked reports whether the client's password, token or signing key no longer counts.
 func (a *Authenticator) Revoked(users message.Logins, now time.Time) bool {
-	return a.Login(now).Revoked(users) || a.proof.withdrawn != nil && a.proof.withdrawn()
+	return a.Login(now).Revoked(users) || a.HasLostKey()
 }
+
+// HasLostKey reports whether the issuer has withdrawn the key of the client's OAuth token.
+func (a *Authenticator) HasLostKey() bool { return a.proof.withdrawn != nil && a.proof.withdrawn() }
 
 // OwnPasswordSet keeps the login valid after the client itself has replaced its password. It needs
 // one request for each mechanism.

@@ -35,7 +35,7 @@ var scramHashes = map[message.SCRAMMechanism]struct {
 
 // SCRAM returns a SCRAM mechanism for the users in the metadata (RFC 5802).
 //
-// user and password, if they are given, can also log in as long as the metadata has no user of that
+// user and password, if they are given, can also log in until the metadata gets a user of that
 // name. An empty password is none: everybody knows it.
 func SCRAM(mechanism message.SCRAMMechanism, user, password string) Mechanism {
 	s := &scramUsers{mechanism: mechanism, hash: scramHashes[mechanism].hash}
@@ -90,7 +90,7 @@ func (s *scramUsers) find(users Users, user string) (c *message.SCRAMCredential,
 	if c != nil {
 		return c, true
 	}
-	if s.first != nil && s.first.User == user && users.Credential(user, message.SCRAMSHA256) == nil && users.Credential(user, message.SCRAMSHA512) == nil {
+	if s.first != nil && s.first.User == user && !(&message.Login{SCRAMUser: s.first.Key()}).Revoked(users) {
 		return s.first, true
 	}
 	return s.unknown(users, user), false

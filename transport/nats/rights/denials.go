@@ -7,8 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
@@ -21,16 +23,15 @@ type denial struct {
 	rule    *message.ACL
 }
 
-// newDenial returns nil for a rule that names no subjects. A prefix without a dot is meant for
-// topics.
+// newDenial returns nil for a rule that names no subjects.
 func newDenial(a *message.ACL) *denial {
-	if a.Pattern == kmsg.ACLResourcePatternTypeLiteral && subject.Literal(a.Name) {
+	switch {
+	case !config.NamesSubjects(a):
+		return nil
+	case a.Pattern == kmsg.ACLResourcePatternTypeLiteral:
 		return &denial{filter: a.Name, rule: a}
 	}
 	dot := strings.LastIndexByte(a.Name, '.')
-	if a.Pattern == kmsg.ACLResourcePatternTypeLiteral || dot < 0 || !subject.Literal(a.Name[:dot]) {
-		return nil
-	}
 	return &denial{filter: a.Name[:dot] + ".>", partial: a.Name[dot+1:], rule: a}
 }
 
@@ -127,4 +128,29 @@ func (c *client) messages(op kmsg.ACLOperation, name string, filters ...string) 
 		}
 	}
 	return v
+}
+
+// DeniedSubjectOf returns a rule that denies a client reading a subject which a topic can have, or
+// nil. It does not know super users.
+func DeniedSubjectOf(img *image.Image, who access.Client, topic string) *message.ACL {
+	own := img.Config(message.ResourceTopic, topic)
+	if !config.IsStream(own) && own[setting.NATSHistory] == "" {
+		return nil
+	}
+	var subjects []string // nil until a rule needs them
+	for rule := range img.ACLs() {
+		isDeny := rule.ResourceType == kmsg.ACLResourceTypeTopic && rule.Permission == kmsg.ACLPermissionTypeDeny
+		if !isDeny || !who.Concerns(rule, read) || !config.NamesSubjects(rule) {
+			continue
+		}
+		if subjects == nil {
+			subjects = config.ContentsOf(topic, func(topic string) map[string]string {
+				return img.Config(message.ResourceTopic, topic)
+			}).Subjects
+		}
+		if slices.ContainsFunc(subjects, newDenial(rule).overlaps) {
+			return rule
+		}
+	}
+	return nil
 }

@@ -1,0 +1,74 @@
+// Package author ties a schedule to the client that has published it. With access control, the
+// schedule's message has a header that names that client, and each run needs the client's rights.
+// A schedule without the header runs unchecked.
+package author
+
+import (
+	"net/netip"
+	"net/url"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/jetstream/config"
+)
+
+// Header names the author of a schedule. The messages that a schedule publishes lack all headers
+// that begin with Nats-Schedule, and so this one.
+const Header = "Nats-Schedule-Author"
+
+// Encode returns the header's value for a client, such as "User:anna?host=192.0.2.7&stored=true".
+func Encode(img *image.Image, who access.Client) string {
+	details := url.Values{"group": who.Groups.Names()}
+	if who.Address.IsValid() {
+		details.Set("host", who.Address.String())
+	}
+	if img.User(strings.TrimPrefix(who.Principal, "User:")).Exists {
+		details.Set("stored", "true")
+	}
+	return url.PathEscape(who.Principal) + "?" + details.Encode()
+}
+
+// Schedule is what a run does. Source is empty if it copies no other message.
+type Schedule struct {
+	// Author is the value of Header.
+	Author                string
+	Topic, Target, Source string
+}
+
+// MayRun reports whether the author could publish the schedule now. A deleted user could not, even
+// if rules for all users would allow it.
+func (s Schedule) MayRun(policy *access.Policy, img *image.Image) bool {
+	if s.Author == "" {
+		return true
+	}
+	// What cannot be parsed stands for a user without a name, address or groups.
+	name, query, _ := strings.Cut(s.Author, "?")
+	principal, _ := url.PathUnescape(name)
+	details, _ := url.ParseQuery(query)
+	address, _ := netip.ParseAddr(details.Get("host"))
+	if policy != nil && details.Has("stored") && !img.User(strings.TrimPrefix(principal, "User:")).Exists {
+		return false
+	}
+	who := access.Client{Principal: principal, Address: address, Groups: access.NewGroups(details["group"])}
+	return s.allows(policy, img, who, kmsg.ACLOperationWrite, s.Target) &&
+		(s.Source == "" || s.allows(policy, img, who, kmsg.ACLOperationRead, s.Source))
+}
+
+// allows decides on an operation on one subject of the schedule's stream.
+func (s Schedule) allows(policy *access.Policy, img *image.Image, who access.Client, op kmsg.ACLOperation,
+	subject string,
+) bool {
+	d := policy.Decide(img, who, access.Action{Operation: op, Type: kmsg.ACLResourceTypeTopic, Name: s.Topic})
+	if !d.Allowed || d.Reason == access.BySuperUser || d.Reason == access.NotConfigured {
+		return d.Allowed
+	}
+	for rule := range img.ACLsFor(kmsg.ACLResourceTypeTopic, subject) {
+		if rule.Permission == kmsg.ACLPermissionTypeDeny && config.NamesSubjects(rule) && who.Concerns(rule, op) {
+			return false
+		}
+	}
+	return true
+}
