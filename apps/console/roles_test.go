@@ -23,7 +23,7 @@ func TestEveryRouteHasARoleAndOthersAreRefused(t *testing.T) {
 func TestSingleSignOnLeadsOnlyToTheConsole(t *testing.T) {
 	for given, want := range map[string]string{"/clusters/a/topic?name=b": "/clusters/a/topic?name=b", "/clusters/a/logout": "/clusters/a/",
 		"//example.com": "/", "https://example.com/": "/", "/clusters/../topics": "/topics", "": "/", "/?a=" + strings.Repeat("a", 5000): "/"} {
-		if got := portalAddress(given); got != want {
+		if got := shortAddress(portalAddress(given)); got != want {
 			t.Errorf("%.50q leads to %q", given, got)
 		}
 	}
