@@ -210,6 +210,7 @@ func (p *Parts) partitionOptions(l setting.Layers) partition.Options {
 		ReserveTopics:   l.Strings("disk.reserve.topics"),
 		Ledger:          new(bufpool.Ledger),
 		Producers:       p.Usage.Producers,
+		ClosedLogs:      p.Usage.ClosedLogs,
 		Restart:         restart.New(p.Restart),
 		Rests:           true,
 	}

@@ -32,7 +32,7 @@ func Metrics() []Metric {
 		for _, c := range all {
 			c.Describe(descriptions)
 		}
-		http.Usage{}.Describe(descriptions)
+		new(http.Usage).Describe(descriptions)
 	}()
 	var metrics []Metric
 	for d := range descriptions {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/transport/kafka"
 	"github.com/troupe-broker/troupe/transport/kafka/quota"
 	"github.com/troupe-broker/troupe/transport/registry"
@@ -39,9 +40,9 @@ func (q portQuotas) Limits(principal string) bool {
 
 // Charge implements registry.Quotas.
 func (q portQuotas) Charge(principal string, used registry.Usage, hasBody bool) time.Duration {
-	sending := q.Published(principal, used.BytesIn)
-	if !hasBody {
-		sending = 0
+	var sending time.Duration
+	if hasBody || used.BytesIn > 0 {
+		sending = q.Published(principal, used.BytesIn)
 	}
 	return max(sending, q.Received(principal, used.BytesOut), q.use(principal, quota.Processing, used.Work.Seconds()))
 }
@@ -51,7 +52,12 @@ func (q portQuotas) use(principal string, kind quota.Kind, amount float64) time.
 	if l.Rate == 0 {
 		return 0
 	}
-	return q.accounts.Charge(l, amount, q.node.config.Layers(), time.Now())
+	now := time.Now()
+	wait := q.accounts.Charge(l, amount, q.node.config.Layers(), now)
+	if wait > 0 {
+		q.node.usage.Traffic.Throttles.Add(usage.Throttle{Principal: principal, Quota: l.Source, Delay: wait}, now)
+	}
+	return wait
 }
 
 func (q portQuotas) limits(principal string) quota.Limits {

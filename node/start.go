@@ -388,7 +388,7 @@ func (n *Node) openListeners(cluster *clusterInfo) error {
 	n.counters = http.NewCounters(func(key int16) string { return kmsg.NameForKey(key) })
 	n.reporter = newReporter(n)
 	n.registry().MustRegister(n.collectors()...)
-	n.gatherers.Add(http.Usage{Traffic: n.usage.Traffic})
+	n.gatherers.Add(n.usageMetrics())
 	if l.Bool("http.partition.metrics") {
 		n.gatherers.Add(http.Partitions{Node: n.config.ID, Views: n.stage})
 	}

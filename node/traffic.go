@@ -3,6 +3,7 @@ package node
 import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message/usage"
+	"github.com/troupe-broker/troupe/transport/http"
 	"github.com/troupe-broker/troupe/transport/nats"
 )
 
@@ -12,6 +13,11 @@ func (n *Node) rackTraffic() *usage.Traffic {
 		return nil
 	}
 	return n.usage.Traffic
+}
+
+// usageMetrics returns the gatherer for topics, users and quotas. It needs the node's reporter.
+func (n *Node) usageMetrics() *http.Usage {
+	return http.NewUsage(n.usage.Traffic, n.reporter.history.TopicSizes, n.currentImage)
 }
 
 // trafficPoller returns the function that passes to the ledger what is counted elsewhere. Only one

@@ -48,7 +48,8 @@ func newReporter(n *Node) *reporter {
 	r.queries.Answer = r.answer
 	r.traffic.Ledger = n.usage.Traffic
 	r.history = history.New(history.Sources{Stage: n.stage, Files: n.files, Counters: n.counters, Traffic: &r.traffic, CPU: processorTime,
-		Static: n.config.Values, Space: n.space, Groups: n.usage.Groups, Poll: n.trafficPoller()})
+		Static: n.config.Values, Space: n.space, Groups: n.usage.Groups, Poll: n.trafficPoller(),
+		ClosedLogs: n.usage.ClosedLogs, Measured: n.reportBudgetSizes})
 	return r
 }
 

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/logview"
 )
@@ -22,11 +23,22 @@ func (p *Partition) closeIfIdle(c stage.Context) {
 			p.followers.letRest(c, &p.replica)
 		}
 		p.waker.stop()
+		reportClosed(c, p.carried.ClosedLogs)
 		c.Publish(nil)
 		p.viewPublished = false
 		if err := p.retireLog(c); err != nil {
 			c.Log().Warn("indexes of the log not saved; the next start rebuilds them", "err", err)
 		}
+	}
+}
+
+// reportClosed passes the size of the replica's last view to the ledger.
+func reportClosed(c stage.Context, to *usage.ClosedLogs) {
+	if !to.IsWatched() {
+		return
+	}
+	if view, ok := c.Published(c.Self()).(logview.View); ok {
+		to.Add(c.Self().Partition, usage.LogSize{Disk: view.Bytes(), Stored: logview.StoredBytes(view)})
 	}
 }
 

@@ -41,6 +41,8 @@ type Options struct {
 	Ledger *bufpool.Ledger
 	// Producers counts and limits the producers of all replicas of the node; nil: there is no limit.
 	Producers *usage.Producers
+	// ClosedLogs gets the size with which an idle log is closed; nil: nothing does.
+	ClosedLogs *usage.ClosedLogs
 	// Restart has the ledgers that bound the node's restart; nil: those of this replica alone.
 	Restart *restart.Node
 	// Rests lets followers rest and replicas become dormant. All nodes must have the same value.

@@ -141,6 +141,7 @@ func (s *source) fetch(ctx context.Context, offset, keep int64, isolation int8, 
 	q := fetch.Request{Wait: time.Second, Isolation: isolation, Partitions: []fetch.Partition{
 		{Topic: s.topic.Name, TopicID: cmp.Or(s.topic.OtherID, s.id.Topic), Number: s.id.Index, Offset: offset,
 			MaxBytes: bytes, LeaderEpoch: &s.LeaderEpoch}}}
+	q.Rack = cut.BackupRack
 	if s.bounds.Held {
 		q.Rack = cut.HeldRack(s.token, keep)
 	}

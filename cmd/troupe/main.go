@@ -116,7 +116,8 @@ func newRoot() *cobra.Command {
 	addSection(root, "First steps", newServer(), newTopic(), newProduce(), newConsume())
 	addSection(root, "Read and write records", newGroup(), newQueue(), newSchema(), newTxn(), newStreams(), newProxy())
 	addSection(root, "Connect other systems", newConnect(), newTable(), newMirror())
-	addSection(root, "Run a cluster", newCluster(), newNode(), newPartition(), newConfig(), newApply(), newExport())
+	addSection(root, "Run a cluster", newCluster(), newNode(), newPartition(), newConfig(), newApply(), newExport(),
+		newUsage())
 	addSection(root, "Control access", newUser(), newACL(), newQuota(), newCert())
 	addSection(root, "Find problems", newDoctor(), newExplain(), newConsole(), newReady(), newLog(), newMetadata(),
 		chaos.Command(stopOnSignal, exitWith(chaos.ExitFinding)))

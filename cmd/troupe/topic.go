@@ -95,6 +95,14 @@ type topicRow struct {
 	Partitions int    `json:"partitions"`
 	Replicas   int    `json:"replicas"`
 	Internal   bool   `json:"internal"`
+	Stored     *int64 `json:"stored_bytes,omitempty"` // nil: unknown
+}
+
+func (r topicRow) size() string {
+	if r.Stored == nil {
+		return "-"
+	}
+	return text.Bytes(*r.Stored)
 }
 
 func newTopicList() *cobra.Command {
@@ -111,15 +119,16 @@ func newTopicList() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rows := []topicRow{}
+			rows := []*topicRow{}
 			for _, t := range topics.Sorted() {
 				if internal || !t.IsInternal {
-					rows = append(rows, newTopicRow(t))
+					rows = append(rows, new(newTopicRow(t)))
 				}
 			}
-			return b.print(c.OutOrStdout(), rows, "NAME PARTITIONS REPLICAS", func(row func(...any)) {
+			addSizes(c.Context(), client, rows)
+			return b.print(c.OutOrStdout(), rows, "NAME PARTITIONS REPLICAS SIZE", func(row func(...any)) {
 				for _, r := range rows {
-					row(r.Name, r.Partitions, r.Replicas)
+					row(r.Name, r.Partitions, r.Replicas, r.size())
 				}
 			})
 		}),
@@ -175,9 +184,12 @@ topic's settings. Records that are uploaded and still on disk count in both.`,
 			if err != nil {
 				return err
 			}
+			var rows []*topicRow
 			for i := range sheets {
 				sheets[i].Mirror = copies[sheets[i].Name]
+				rows = append(rows, &sheets[i].topicRow)
 			}
+			addSizes(c.Context(), client, rows, names...)
 			if b.json {
 				return b.print(c.OutOrStdout(), sheets, "", nil)
 			}
@@ -193,7 +205,8 @@ topic's settings. Records that are uploaded and still on disk count in both.`,
 
 func (s topicDetails) print(c *cobra.Command) error {
 	out := c.OutOrStdout()
-	printEscaped(out, "%s  id %s  partitions %d  replicas %d\n", s.Name, s.ID, s.Partitions, s.Replicas)
+	printEscaped(out, "%s  id %s  partitions %d  replicas %d  size %s\n", s.Name, s.ID, s.Partitions, s.Replicas,
+		s.size())
 	if s.Mirror != "" {
 		printEscaped(out, "  a read-only copy of the mirror %s: see 'troupe mirror status %[1]s'\n", s.Mirror)
 	}

@@ -43,6 +43,11 @@ type Sources struct {
 	Static   setting.Values
 	// Groups counts the groups that the node coordinates.
 	Groups *usage.Coordinators
+	// ClosedLogs has the sizes with which replicas close their logs.
+	ClosedLogs *usage.ClosedLogs
+	// Measured gets the stored bytes of all partitions that the node leads, after each complete
+	// measurement. It may be nil.
+	Measured func(img *image.Image, led map[message.PartitionID]int64)
 	// Poll completes Traffic.Ledger before each measurement.
 	Poll func(*image.Image)
 	// CPU returns the processor time that the process has used.
@@ -73,8 +78,9 @@ type History struct {
 	partitions partitionRates
 	filling    filling
 	usage      usageRates
-	// closedSizes are the last of the size meter.
-	closedSizes closedSizes
+	// closed and topicSizes are the last results of the size meter.
+	closed     closedLogs
+	topicSizes []http.TopicSize
 	// uploads are the last of the upload meter. The map does not change.
 	uploads map[message.PartitionID]waitingUpload
 }
@@ -114,10 +120,13 @@ func (h *History) Run(stop <-chan struct{}) {
 			h.mu.Lock()
 			h.usage.record(time.Now(), h.sources.Traffic.Ledger)
 			h.partitions.record(time.Now(), traffic.partitions)
-			h.closedSizes = sizes.closed
+			h.closed = sizes.closed
 			h.filling.record(time.Now(), h.sources.Space.State(), sizes.topics)
 			h.uploads = waiting
 			h.mu.Unlock()
+			if sizes.topics != nil {
+				h.publishStored(img, sizes.closed)
+			}
 		}
 	}
 }
@@ -154,6 +163,9 @@ func (h *History) sample(img *image.Image, traffic map[message.TopicID]kafka.Tra
 func (h *History) Answer(q vitals.Query, visible kafka.Visible, reply *vitals.Reply) {
 	img := h.sources.image()
 	h.answerPartitions(img, q, visible, reply)
+	if q.Throttles {
+		reply.Throttles = h.answerThrottles(img, visible)
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if q.Node {
@@ -174,7 +186,7 @@ func (h *History) Answer(q vitals.Query, visible kafka.Visible, reply *vitals.Re
 		reply.Groups = h.groups.newest(visible)
 	}
 	if q.Users {
-		reply.Users = h.usage.ofUsers()
+		reply.Users = h.usage.ofUsers(img, h.sources.Traffic.Ledger)
 	}
 	if len(q.WaitsOf) > 0 {
 		reply.Waits = h.groups.waits(img, q.WaitsOf, visible)
@@ -184,7 +196,7 @@ func (h *History) Answer(q vitals.Query, visible kafka.Visible, reply *vitals.Re
 	}
 }
 
-// answerPartitions adds the traffic of partitions and the sizes of replicas.
+// answerPartitions adds the traffic of partitions, the sizes of replicas, and the usage.
 func (h *History) answerPartitions(img *image.Image, q vitals.Query, visible kafka.Visible, reply *vitals.Reply) {
 	slices.Sort(q.Only)
 	wanted := func(topic string) bool {
@@ -192,16 +204,19 @@ func (h *History) answerPartitions(img *image.Image, q vitals.Query, visible kaf
 		return (isNamed || len(q.Only) == 0) && visible(kmsg.ACLResourceTypeTopic, topic)
 	}
 	h.mu.Lock()
-	closed, waiting := h.closedSizes, h.uploads
+	closed, waiting := h.closed, h.uploads
 	if q.Partitions {
 		reply.Partitions = h.partitions.byTopic(img, wanted)
 	}
 	h.mu.Unlock()
 	if q.Sizes {
-		reply.Sizes = h.sources.replicaSizes(img, closed, wanted)
+		reply.Sizes = h.sources.replicaSizes(img, closed.sizes, wanted)
 	}
 	if q.Tiers {
-		reply.Tiers = h.sources.replicaTiers(img, closed, waiting, wanted)
+		reply.Tiers = h.sources.replicaTiers(img, closed.sizes, waiting, wanted)
+	}
+	if q.Usage {
+		reply.Usage = h.answerUsage(img, closed, wanted)
 	}
 }
 

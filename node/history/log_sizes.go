@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
@@ -35,7 +36,9 @@ func (s closedSizes) of(id message.PartitionID) (size int64, known bool) {
 type sizeMeter struct {
 	sources *Sources
 	// closed has the sizes of closed logs, which do not change until they are opened.
-	closed closedSizes
+	closed closedLogs
+	// closings has the logs that were closed since the measurement before the running one.
+	closings map[message.PartitionID]usage.LogSize
 	// listings counts the directories that the running measurement has needed.
 	listings int
 	// total is the last result, and skips the number of further steps for which it stands.
@@ -52,11 +55,12 @@ func (m *sizeMeter) measure(img *image.Image) int64 {
 		m.skips--
 		return m.total
 	}
-	closed, total := make(closedSizes, len(m.closed)), int64(0)
+	closed, total := closedLogs{make(closedSizes, len(m.closed.sizes)), map[message.PartitionID]int64{}}, int64(0)
+	m.closings = m.sources.ClosedLogs.Take()
 	m.listings = 0
 	topics := map[string]int64{}
 	for t := range img.StoredTopics() {
-		bytes, sizes := m.measureTopic(t)
+		bytes, sizes := m.measureTopic(t, closed.stored)
 		total += bytes
 		if t.IsDeleted() {
 			topics[deletedTopics] += bytes
@@ -64,7 +68,7 @@ func (m *sizeMeter) measure(img *image.Image) int64 {
 			topics[t.Name] = bytes
 		}
 		if sizes != nil {
-			closed[t.ID] = sizes
+			closed.sizes[t.ID] = sizes
 		}
 	}
 	m.closed = closed
@@ -78,8 +82,9 @@ func (m *sizeMeter) measure(img *image.Image) int64 {
 }
 
 // measureTopic returns the bytes of a topic's logs, and the sizes of the closed ones; nil if none
-// is known.
-func (m *sizeMeter) measureTopic(t *image.Topic) (total int64, closed []int64) {
+// is known. It adds to differing the stored bytes of closed logs that have another size.
+func (m *sizeMeter) measureTopic(t *image.Topic,
+	differing map[message.PartitionID]int64) (total int64, closed []int64) {
 	// A log without records has no directory, so one listing of the topic's measures all of those.
 	stored := sync.OnceValue(func() []string {
 		// A topic without a directory has no names.
@@ -97,7 +102,7 @@ func (m *sizeMeter) measureTopic(t *image.Topic) (total int64, closed []int64) {
 			total += view.Bytes()
 			continue
 		}
-		size, known := m.closed.of(id)
+		size, known := m.recall(id, differing)
 		if !known {
 			if m.listings > listingsMax {
 				continue
@@ -115,6 +120,20 @@ func (m *sizeMeter) measureTopic(t *image.Topic) (total int64, closed []int64) {
 		total += size
 	}
 	return total, closed
+}
+
+// recall returns the size of a closed log if it is known, and keeps its stored bytes in differing.
+func (m *sizeMeter) recall(id message.PartitionID, differing map[message.PartitionID]int64) (int64, bool) {
+	if last, isNew := m.closings[id]; isNew {
+		if last.Stored != last.Disk {
+			differing[id] = last.Stored
+		}
+		return last.Disk, true
+	}
+	if bytes, differs := m.closed.stored[id]; differs {
+		differing[id] = bytes
+	}
+	return m.closed.sizes.of(id)
 }
 
 // segmentBytes returns the size of the segments in a directory, without those that it cannot find.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -33,9 +34,10 @@ func TestLogsWithoutDirectoriesNeedNoListing(t *testing.T) {
 	if _, err := segment.WriteAt(make([]byte, 70), 0); err != nil {
 		t.Fatal(err)
 	}
-	m := sizeMeter{sources: &Sources{Files: files, Stage: stage.NewSimulated(stage.NewScheduler(1, time.Time{}), stage.Options{Node: 1}, 1)}}
+	m := sizeMeter{sources: &Sources{Files: files, ClosedLogs: &usage.ClosedLogs{},
+		Stage: stage.NewSimulated(stage.NewScheduler(1, time.Time{}), stage.Options{Node: 1}, 1)}}
 	total := m.measure(img)
-	if size, known := m.closed.of(stored); total != 70 || size != 70 || !known {
+	if size, known := m.closed.sizes.of(stored); total != 70 || size != 70 || !known {
 		t.Errorf("%d bytes in all; the stored log has %d, known: %v", total, size, known)
 	}
 }

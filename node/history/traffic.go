@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/transport/kafka"
 )
 
@@ -68,9 +69,12 @@ func (m *trafficMeter) survey(img *image.Image) {
 		return img.TopicByID(id) == nil && m.sources.image().TopicByID(id) == nil
 	}
 	m.sources.Traffic.Forget(deleted)
-	m.sources.Traffic.Ledger.Topics.Forget(func(name string) bool {
-		return img.Topic(name) == nil && m.sources.image().Topic(name) == nil
-	})
+	isGone := func(name string) bool {
+		return name != usage.Backups && img.Topic(name) == nil && m.sources.image().Topic(name) == nil
+	}
+	ledger := m.sources.Traffic.Ledger
+	ledger.Topics.Forget(func(name string, _ *usage.Flow) bool { return isGone(name) })
+	ledger.Throttles.Topics.Forget(func(name string, _ *usage.Delays) bool { return isGone(name) })
 	maps.DeleteFunc(m.totals, func(id message.TopicID, _ kafka.TrafficTotals) bool { return deleted(id) })
 	maps.DeleteFunc(m.streams, func(id message.TopicID, _ *streamGrowth) bool { return deleted(id) })
 	for t := range img.Topics() {

@@ -51,7 +51,7 @@ func (f *clusterFacts) diagnose() Diagnosis {
 			f.checkRacks, f.checkSettings, f.checkMoves, f.checkHotPartitions, f.checkPartitionSkew, f.checkMirrors)
 		checks = append(checks, f.checkStateTopics, f.checkExpiredOnArrival, f.checkGroupRules)
 		advice = slices.Concat(f.adviseOnUnsignedTokens(), f.adviseOnGroupRules(),
-			f.adviseOnCrossRackTraffic())
+			f.adviseOnCrossRackTraffic(), f.adviseOnThrottling())
 	}
 	checks = append(checks, f.checkDisks, f.checkDamage, f.checkCertificates, f.checkClocks, f.checkPorts, f.checkUploads,
 		f.checkCopies, f.checkStoreAgreement, f.checkObjects, f.checkRestores, f.checkBackupAge, f.checkClientState,

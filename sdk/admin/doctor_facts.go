@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/client/panics"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/protocol"
+	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
 // clusterFacts is all that the checks of a diagnosis read.
@@ -33,6 +34,7 @@ type clusterFacts struct {
 	nodes     map[int32]nodeFacts   // by ID
 	topics    map[string]settingMap // of the topics whose settings could be read
 	hot       []HotPartition
+	throttles []Throttle
 	mirrors   []protocol.MirrorStatus
 	// groupsWithRules are principals such as Group:ops.
 	groupsWithRules []string
@@ -103,6 +105,10 @@ func (f *clusterFacts) askNodes(ctx context.Context, c *Client, reports []NodeVi
 		asked.Go(func() { groups = diagnoseClients(ctx, f, "groups", c.groupFindings) })
 		asked.Go(func() { transactions = diagnoseClients(ctx, f, "transactions", c.transactionFindings) })
 		asked.Go(func() { f.groupsWithRules = groupsWithRules(ctx, c.kafka) })
+		asked.Go(func() {
+			replies, _, _ := c.askAnswering(ctx, vitals.Query{Throttles: true}) // they only give advice
+			f.throttles = throttlesIn(replies)
+		})
 		asked.Go(func() { f.mirrors, mirrorsErr = c.gatherMirrors(ctx, f.Cluster) })
 		asked.Go(func() {
 			// A node that does not report is listed for its other checks.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -59,6 +60,7 @@ func (in *inquiry) checkQueues(ctx context.Context, queues []*Queue) (findings [
 			in.skip("The retention of queues is unknown: %v.", err)
 		}
 	}
+	throttles := sync.OnceValue(func() []Throttle { return in.throttles(ctx) })
 	for _, q := range queues {
 		if err := q.Missing(); err != nil {
 			in.skip("Records of the queue %s are unknown: %v.", nameText(q.Name), err)
@@ -66,7 +68,12 @@ func (in *inquiry) checkQueues(ctx context.Context, queues []*Queue) (findings [
 		if q.SettingsErr != nil {
 			in.skip("The settings of queues are unknown: %v.", q.SettingsErr)
 		}
-		findings = append(findings, queueFacts{q, settings, time.Now(), in.Flags}.check()...)
+		for _, f := range (queueFacts{q, settings, time.Now(), in.Flags}).check() {
+			if f.Kind == FindingQueueBacklog && len(q.Members) > 0 {
+				in.blameThrottle(&f, q, throttles())
+			}
+			findings = append(findings, f)
+		}
 	}
 	return findings
 }

@@ -64,6 +64,8 @@ type Cause struct {
 	isUnsure bool
 	// isLoss is set if records are lost already.
 	isLoss bool
+	// isHarmless is set for a throttled group that keeps up. The doctor then has no finding.
+	isHarmless bool
 }
 
 // Remedy is a step that fixes a cause, with its command line if there is one. A cause lists its
@@ -88,6 +90,7 @@ const (
 	ReasonNoOwner            Reason = "no-owner"
 	ReasonOffsetOutOfRange   Reason = "offset-out-of-range"
 	ReasonGrowingLag         Reason = "growing-lag"
+	ReasonThrottled          Reason = "throttled"
 	ReasonUnreadRecords      Reason = "unread-records"
 	ReasonQueue              Reason = "queue"
 	ReasonNoLeader           Reason = "no-leader"

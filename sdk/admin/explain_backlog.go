@@ -17,7 +17,9 @@ func (in *inquiry) backlogCauses(g *groupFacts, backlog []*partitionBacklog) []C
 	owned := map[*memberFacts][]*partitionBacklog{}
 	for _, b := range backlog {
 		partitions = append(partitions, b.partitionRef)
-		owned[b.owner] = append(owned[b.owner], b)
+		if b.throttle == nil { // a throttled member is slow, but not stuck
+			owned[b.owner] = append(owned[b.owner], b)
+		}
 	}
 	causes := in.leaderCauses(partitions)
 	if g.progress == nil && in.Watch == 0 && len(g.members) > 0 {
@@ -29,7 +31,8 @@ func (in *inquiry) backlogCauses(g *groupFacts, backlog []*partitionBacklog) []C
 			}
 		}
 	}
-	return slices.Concat(causes, in.unowned(g, owned[nil]), outOfRange(backlog), in.lossCauses(backlog), growthCauses(backlog),
+	return slices.Concat(causes, in.unowned(g, owned[nil]), outOfRange(backlog), in.lossCauses(backlog),
+		throttleCauses(backlog, in.Flags), growthCauses(backlog),
 		in.crashesAtFirstRecord(g, backlog), in.neverCommitted(g, backlog))
 }
 

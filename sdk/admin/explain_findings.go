@@ -40,7 +40,8 @@ func (in *inquiry) findingsOfGroup(g *groupFacts, backlog []*partitionBacklog) [
 	var all []Finding
 	for _, c := range slices.Concat(in.memberCauses(g), in.backlogCauses(g, backlog)) {
 		// Partitions without a leader are a finding of their own.
-		if c.Stuck && c.Reason != ReasonNoLeader || c.Reason == ReasonGrowingLag || c.Reason == ReasonUnreadRecords {
+		isBehind := slices.Contains([]Reason{ReasonGrowingLag, ReasonThrottled, ReasonUnreadRecords}, c.Reason)
+		if (c.Stuck && c.Reason != ReasonNoLeader) || (isBehind && !c.isHarmless) {
 			all = append(all, in.groupFinding(g.name, c))
 		}
 	}
@@ -69,6 +70,8 @@ func (in *inquiry) groupFinding(group string, c Cause) Finding {
 		state = "has stopped reading, while records wait"
 	case ReasonGrowingLag:
 		kind, state = FindingGrowingLag, "reads more slowly than records arrive"
+	case ReasonThrottled:
+		kind, state = FindingGrowingLag, "falls behind, because a quota throttles it"
 	case ReasonUnreadRecords:
 		kind, state = FindingUnreadRecords, "will lose records to retention before it reads them"
 		if c.isLoss {

@@ -15,7 +15,7 @@ const addConsumers = "Add consumers, up to one for each partition, or make them 
 // growthCauses returns a cause if a group commits, but its lag only grows.
 func growthCauses(backlog []*partitionBacklog) []Cause {
 	growing := backlogWhere(backlog, func(b *partitionBacklog) bool {
-		return b.verdict.Pace == progress.Growing || b.verdict.Pace == progress.FallingBehind
+		return b.throttle == nil && (b.verdict.Pace == progress.Growing || b.verdict.Pace == progress.FallingBehind)
 	})
 	if len(growing) == 0 {
 		return nil
@@ -46,6 +46,10 @@ func (in *inquiry) lossCauses(backlog []*partitionBacklog) []Cause {
 		c.Evidence = append(c.Evidence, b.lossEvidence())
 	}
 	c.Remedies = []Remedy{in.keepLonger(atRisk[0]), {Text: addConsumers + " Restart consumers that have exited, and run batch jobs more often."}}
+	if t := atRisk[0].throttle; t != nil {
+		c.Evidence = append(c.Evidence, t.evidence())
+		c.Remedies[1] = t.raise(in.Flags)
+	}
 	if slices.ContainsFunc(atRisk, (*partitionBacklog).risksSkip) {
 		c.Remedies = slices.Insert(c.Remedies, 0, Remedy{Text: keepRemaining})
 	}

@@ -135,6 +135,7 @@ const (
 	FindingMirrorLoginsInClear FindingKind = "mirror-logins-in-clear"
 	FindingUnsignedTokens      FindingKind = "unsigned-tokens"
 	FindingCrossRackTraffic    FindingKind = "cross-rack-traffic"
+	FindingThrottledClients    FindingKind = "throttled-clients"
 	FindingFragileQuorum       FindingKind = "fragile-quorum"
 	FindingAtMinISR            FindingKind = "at-min-isr"
 	FindingOutOfSync           FindingKind = "out-of-sync"
@@ -190,7 +191,7 @@ func sortByHarm(findings []Finding) {
 		FindingOneReplica, FindingRiskySetting, FindingUnsignedTokens, FindingGroupRulesUnmatched,
 		FindingDeletedUsersStay, FindingOldPasswordsStay, FindingMirrorLoginsInClear,
 		FindingRackNames, FindingNoRack, FindingRackMajority, FindingTwoRacks, FindingOneRack, FindingCrowdedRack, FindingNoSpareRack,
-		FindingUnevenRacks, FindingPreferredRacks, FindingCrossRackTraffic,
+		FindingUnevenRacks, FindingPreferredRacks, FindingCrossRackTraffic, FindingThrottledClients,
 		FindingStuckMove, FindingClock, FindingFewReplicas, FindingMixedVersions, FindingLevelHeld,
 		FindingHotPartition, FindingLeaderSkew, FindingReplicaSkew, FindingDiskSkew, FindingPartitionSkew,
 	}

@@ -45,7 +45,9 @@ type partitionBacklog struct {
 	measured vitals.Waits
 	// retention has the topic's settings, if they were looked for and the user may see them.
 	retention settingMap
-	verdict   progress.Verdict
+	// throttle is set if the owner is held back in reading the topic.
+	throttle *Throttle
+	verdict  progress.Verdict
 }
 
 func (b *partitionBacklog) lag() int64 {
@@ -163,6 +165,7 @@ func (in *inquiry) loadBacklogs(ctx context.Context, groups []*groupFacts, seen 
 	}
 	in.loadWaits(ctx, groups, backlogs)
 	in.loadRetention(ctx, all)
+	in.findThrottled(ctx, all)
 	var examined []*partitionBacklog
 	for i, backlog := range backlogs {
 		in.judge(groups[i], backlog)

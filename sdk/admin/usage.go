@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -17,6 +18,8 @@ func (c *Client) UserTraffic(ctx context.Context) (users map[string]vitals.UserT
 	for _, r := range replies {
 		for name, part := range r.Users {
 			sum := users[name]
+			sum.Name = cmp.Or(sum.Name, part.Name)
+			sum.Throttled += part.Throttled
 			sum.BytesIn += part.BytesIn
 			sum.BytesOut += part.BytesOut
 			sum.RecordsIn += part.RecordsIn

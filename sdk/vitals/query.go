@@ -40,6 +40,11 @@ type Query struct {
 	Trends bool `json:"trends,omitempty"`
 	// Users asks for the traffic of each user. It needs DESCRIBE on the cluster.
 	Users bool `json:"users,omitempty"`
+	// Usage asks for the size and the traffic of the topics that the client may describe, and for the
+	// traffic of users. Throttles asks for the clients that the node has delayed in the last hour.
+	// Without DESCRIBE on the cluster, both have only the client's own user.
+	Usage     bool `json:"usage,omitempty"`
+	Throttles bool `json:"throttles,omitempty"`
 	// WaitsOf names groups. The reply has the waits of the groups that the client may describe with
 	// all their topics.
 	WaitsOf []string `json:"waits_of,omitempty"`
@@ -51,7 +56,7 @@ type Query struct {
 	Sizes      bool `json:"sizes,omitempty"`
 	// Tiers is like Sizes for the bytes of tiered topics in both tiers.
 	Tiers bool `json:"tiers,omitempty"`
-	// Only limits these three to some topics, unless it is empty.
+	// Only limits these three and Usage to some topics, unless it is empty.
 	Only []string `json:"only,omitempty"`
 }
 
@@ -77,6 +82,10 @@ type Reply struct {
 
 	// Users are by name. Beyond the node's limit they share the name "(other)".
 	Users map[string]UserTraffic `json:"users,omitempty"`
+
+	// Usage is nil for nodes up to 0.7.0.
+	Usage     *Usage     `json:"usage,omitempty"`
+	Throttles []Throttle `json:"throttles,omitempty"`
 
 	// Waits are by group, for the groups that the node coordinates.
 	Waits map[string][]Waits `json:"waits,omitempty"`

@@ -68,6 +68,7 @@ var readers = []string{
 	"txn describe booking --json $LOGIN",
 	"txn hanging --json $LOGIN",
 	"txn list --json $LOGIN",
+	"usage --json $LOGIN",
 	"user list --json $LOGIN",
 	"version --json",
 }

@@ -9,6 +9,6 @@ func TestUsageShowsTopicsAndUsers(t *testing.T) {
 	tab := n.openAs(t, administrator)
 	topicsFill(t, n, "orders", 500)
 	tab.Follow("Usage")
-	tab.Expect("orders", "Written since start")
+	tab.Expect("Prefixes", "orders", "Stored", "Written since start", "Throttled")
 	tab.Audit("usage")
 }

@@ -86,7 +86,7 @@ func servedMetrics(t *testing.T) []string {
 
 	return awaitMetrics(t, b, "troupe_group_lag{", "troupe_group_progress{", "troupe_nats_consumer_pending_messages{",
 		"troupe_disk_synced_bytes_total{", "troupe_queue_dead_total{", "troupe_mirror_time_left_seconds{",
-		"\ntroupe_backup_last_timestamp_seconds")
+		"\ntroupe_backup_last_timestamp_seconds", "troupe_topic_stored_bytes{")
 }
 
 // awaitMetrics returns the lines of a node once they contain some texts.
@@ -116,7 +116,8 @@ func linkMetrics(t *testing.T) []string {
 // incidentMetrics returns lines for the metrics that only an incident creates, with the labels that
 // the binary declares.
 func incidentMetrics(t *testing.T) (lines []string) {
-	row := regexp.MustCompile("`(troupe_node_probation|troupe_expired_on_arrival_records_total)` . \\w+ . ([\\w, ]+) ")
+	row := regexp.MustCompile("`(troupe_node_probation|troupe_expired_on_arrival_records_total|" +
+		"troupe_\\w*throttled_seconds_total)` . \\w+ . ([\\w, ]+) ")
 	for _, m := range row.FindAllStringSubmatch(output(t, broker.Command(t, "config", "metrics")), -1) {
 		lines = append(lines, m[1]+"{"+strings.ReplaceAll(m[2], " ", "")+"}")
 	}

@@ -20,7 +20,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
 // closeTimeout is how long Close waits for requests in progress: a profile takes half a minute.
@@ -35,9 +34,6 @@ const (
 	idleTimeout  = time.Minute
 	headerMax    = 64 << 10
 )
-
-// scrapesMax is how many scrapes may run at a time: each asks all groups for their offsets.
-const scrapesMax = 4
 
 // Server is the HTTP server for operators.
 type Server struct {
@@ -77,7 +73,7 @@ func Listen(address string, metrics prometheus.Gatherer, profile bool, security 
 	mux := http.NewServeMux()
 	rest := s.withConsole(&security, limited.limit(security.protect(operators)))
 	mux.Handle("/", rest)
-	operators.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError, ErrorLog: problems, MaxRequestsInFlight: scrapesMax}))
+	operators.Handle("GET /metrics", metricsHandler(metrics, problems))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "alive") })
 	mux.HandleFunc("GET /readyz", s.readyz)
 	if security.TLS != nil {

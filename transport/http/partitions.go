@@ -32,7 +32,8 @@ var partitionMetrics = [...]struct {
 		func(_ logview.View, b *logview.Bounds) int64 { return int64(b.Damaged) }},
 	{"troupe_partition_high_watermark", "Offset after the last committed record.",
 		func(_ logview.View, b *logview.Bounds) int64 { return b.HighWatermark }},
-	{"troupe_partition_log_bytes", "Size of the partition's segments.",
+	{"troupe_partition_log_bytes", "Size of the partition's segments. Like the other series of partitions, it is " +
+		"absent while the log is idle and closed.",
 		func(v logview.View, _ *logview.Bounds) int64 { return v.Bytes() }},
 	{"troupe_partition_log_end_offset", "Offset after the last record.",
 		func(_ logview.View, b *logview.Bounds) int64 { return b.LogEnd }},
@@ -94,11 +95,14 @@ var topicLabel, partitionLabel = "topic", "partition"
 
 // topicSeries returns the series of a topic's partitions that have a view.
 func (p Partitions) topicSeries(t *image.Topic) []partitionSeries {
-	rows := make([]partitionSeries, 0, len(t.Partitions))
+	var rows []partitionSeries
 	for i := range t.Partitions {
 		view, ok := p.Views.Published(message.PartitionAt(p.Node, t.PartitionID(int32(i)))).(logview.View)
 		if !ok {
 			continue
+		}
+		if rows == nil { // series point into it, so it must not grow
+			rows = make([]partitionSeries, 0, len(t.Partitions)-i)
 		}
 		rows = append(rows, partitionSeries{partition: strconv.Itoa(i)})
 		r, b := &rows[len(rows)-1], view.Bounds()
@@ -134,9 +138,19 @@ func (g *Gatherers) Add(one prometheus.Gatherer) {
 }
 
 // Gather implements prometheus.Gatherer.
-func (g *Gatherers) Gather() (families []*dto.MetricFamily, err error) {
+func (g *Gatherers) Gather() ([]*dto.MetricFamily, error) {
+	return g.gather(prometheus.Gatherer.Gather)
+}
+
+// GatherFor returns the values for a scraper.
+func (g *Gatherers) GatherFor(s Scraper) ([]*dto.MetricFamily, error) {
+	return g.gather(func(one prometheus.Gatherer) ([]*dto.MetricFamily, error) { return gatherFor(s, one) })
+}
+
+func (g *Gatherers) gather(
+	from func(prometheus.Gatherer) ([]*dto.MetricFamily, error)) (families []*dto.MetricFamily, err error) {
 	for _, one := range *g.all.Load() {
-		more, failed := one.Gather()
+		more, failed := from(one)
 		families, err = append(families, more...), errors.Join(err, failed)
 	}
 	slices.SortFunc(families, func(a, b *dto.MetricFamily) int { return cmp.Compare(a.GetName(), b.GetName()) })

@@ -2,22 +2,51 @@ package http
 
 import (
 	"maps"
+	"math"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message/usage"
 )
 
-// Usage gathers the series of each topic and user. Like Partitions, it bypasses a registry.
-type Usage struct{ Traffic *usage.Traffic }
+// Usage gathers the series of each topic, user and quota. Like Partitions, it bypasses a registry.
+type Usage struct {
+	traffic  *usage.Traffic
+	sizes    func() []TopicSize
+	image    func() *image.Image
+	scrapers scrapers
+}
+
+// TopicSize is the stored bytes of the partitions of a topic that a node leads.
+type TopicSize struct {
+	Topic string
+	Bytes int64
+}
+
+// NewUsage returns the gatherer for a ledger. image has the readable names of users.
+func NewUsage(traffic *usage.Traffic, sizes func() []TopicSize, image func() *image.Image) *Usage {
+	return &Usage{traffic: traffic, sizes: sizes, image: image,
+		scrapers: scrapers{began: time.Now(), last: map[Scraper]scrape{}}}
+}
+
+// usageMetric describes a metric. Its labels are sorted.
+type usageMetric struct {
+	name, help string
+	kind       dto.MetricType
+	labels     []string
+}
 
 // flowMetrics have the bytes and the records, by label.
 var flowMetrics = map[string][2]struct{ name, help string }{
 	"topic": {
 		{"troupe_topic_bytes_total", "Bytes that Kafka, queue and NATS clients have written to a topic (in) or read " +
-			"from it (out), without replication: record batches as sent, and the payloads of NATS messages."},
+			"from it (out), without replication: record batches as sent, and the payloads of NATS messages. " +
+			"What backups read is under the topic (backups)."},
 		{"troupe_topic_records_total", "Records in troupe_topic_bytes_total."}},
 	"user": {
 		{"troupe_user_bytes_total", "Bytes that a user has written (in) or read (out): record batches as sent, and " +
@@ -26,23 +55,122 @@ var flowMetrics = map[string][2]struct{ name, help string }{
 }
 
 var (
+	storedMetric = usageMetric{"troupe_topic_stored_bytes", "Size of one copy of a topic, on disk and in the object " +
+		"store, also while it is idle. A node counts the partitions that it leads, so the values add up over nodes. " +
+		"Absent for an empty topic.", dto.MetricType_GAUGE, []string{"topic"}}
+	throttledMetric = usageMetric{"troupe_throttled_seconds_total", "Time for which clients were delayed by a quota " +
+		"or by remote.fetch.paced.bytes.per.second. client_id is empty unless the quota is set for client IDs. " +
+		"Absent before the first delay.", dto.MetricType_COUNTER, []string{"client_id", "quota", "user"}}
+	topicThrottledMetric = usageMetric{"troupe_topic_throttled_seconds_total", "The part of " +
+		"troupe_throttled_seconds_total for which Kafka clients of a topic were delayed. The topics of one request " +
+		"share its delay by their bytes.", dto.MetricType_COUNTER, []string{"topic"}}
+	userInfoMetric = usageMetric{"troupe_user_info", "1, with the readable name of a user that has other series and " +
+		"whose token has one.", dto.MetricType_GAUGE, []string{"name", "user"}}
+
 	directionLabel = "direction"
 	directionPairs = [2]*dto.LabelPair{
 		usage.In: {Name: &directionLabel, Value: new("in")}, usage.Out: {Name: &directionLabel, Value: new("out")}}
 )
 
 // Describe sends the descriptions, for the manual.
-func (Usage) Describe(to chan<- *prometheus.Desc) {
+func (*Usage) Describe(to chan<- *prometheus.Desc) {
 	for label, metrics := range flowMetrics {
 		for _, m := range metrics {
 			to <- prometheus.NewDesc(m.name, m.help, []string{label, directionLabel}, nil)
 		}
 	}
+	for _, m := range []usageMetric{storedMetric, throttledMetric, topicThrottledMetric, userInfoMetric} {
+		to <- prometheus.NewDesc(m.name, m.help, m.labels, nil)
+	}
 }
 
 // Gather implements prometheus.Gatherer.
-func (u Usage) Gather() ([]*dto.MetricFamily, error) {
-	return append(gatherFlows("topic", &u.Traffic.Topics), gatherFlows("user", &u.Traffic.Users)...), nil
+func (u *Usage) Gather() ([]*dto.MetricFamily, error) { return u.gather(math.MaxInt64), nil }
+
+// GatherFor returns zero for each counter that has begun since the scraper's last scrape.
+func (u *Usage) GatherFor(s Scraper) ([]*dto.MetricFamily, error) {
+	return u.gather(u.scrapers.record(s, scrape{time.Now(), u.traffic.Serial()})), nil
+}
+
+// gather returns zero for the entries with a serial above seen.
+func (u *Usage) gather(seen int64) []*dto.MetricFamily {
+	users, quotas := u.traffic.Users.All(), u.traffic.Throttles.Quotas.All()
+	quotaLabels := func(name string) []string {
+		setting, user, client := usage.ThrottleLabels(name)
+		return []string{client, setting, user}
+	}
+	families := slices.Concat(gatherFlows("topic", u.traffic.Topics.All(), seen), gatherFlows("user", users, seen))
+	families = append(families, gatherSizes(u.sizes()), u.gatherNames(users, quotas),
+		gatherDelays(&throttledMetric, quotas, seen, quotaLabels),
+		gatherDelays(&topicThrottledMetric, u.traffic.Throttles.Topics.All(), seen,
+			func(topic string) []string { return []string{topic} }))
+	return slices.DeleteFunc(families, func(f *dto.MetricFamily) bool { return len(f.Metric) == 0 })
+}
+
+func (m *usageMetric) family() *dto.MetricFamily {
+	return &dto.MetricFamily{Name: &m.name, Help: &m.help, Type: &m.kind}
+}
+
+func (m *usageMetric) pairs(values ...string) (pairs []*dto.LabelPair) {
+	for i := range values {
+		pairs = append(pairs, &dto.LabelPair{Name: &m.labels[i], Value: &values[i]})
+	}
+	return pairs
+}
+
+func gatherSizes(sizes []TopicSize) *dto.MetricFamily {
+	rows := make([]struct {
+		topic  dto.LabelPair
+		labels [1]*dto.LabelPair
+		value  float64
+		gauge  dto.Gauge
+		series dto.Metric
+	}, len(sizes))
+	family := storedMetric.family()
+	family.Metric = make([]*dto.Metric, len(sizes))
+	for i := range rows {
+		r := &rows[i]
+		r.topic.Name = &topicLabel
+		r.topic.Value = &sizes[i].Topic
+		r.labels[0] = &r.topic
+		r.value = float64(sizes[i].Bytes)
+		r.gauge.Value = &r.value
+		r.series.Label = r.labels[:]
+		r.series.Gauge = &r.gauge
+		family.Metric[i] = &r.series
+	}
+	return family
+}
+
+func gatherDelays(m *usageMetric, all map[string]*usage.Entry[usage.Delays], seen int64,
+	labels func(name string) []string) *dto.MetricFamily {
+	family := m.family()
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		counter := &dto.Counter{Value: new(0.0)}
+		if e := all[name]; e.Serial <= seen {
+			*counter.Value = e.Counts.Total().Seconds()
+		}
+		family.Metric = append(family.Metric, &dto.Metric{Label: m.pairs(labels(name)...), Counter: counter})
+	}
+	return family
+}
+
+func (u *Usage) gatherNames(flows map[string]*usage.Entry[usage.Flow],
+	quotas map[string]*usage.Entry[usage.Delays]) *dto.MetricFamily {
+	users := slices.Collect(maps.Keys(flows))
+	for labels := range quotas {
+		_, user, _ := usage.ThrottleLabels(labels)
+		users = append(users, user)
+	}
+	slices.Sort(users)
+	family, img, one := userInfoMetric.family(), u.image(), &dto.Gauge{Value: new(1.0)}
+	for _, user := range slices.Compact(users) {
+		if name := img.NameOf("User:" + user); name != "" {
+			labels := userInfoMetric.pairs(strings.ToValidUTF8(name, "?"), user)
+			family.Metric = append(family.Metric, &dto.Metric{Label: labels, Gauge: one})
+		}
+	}
+	return family
 }
 
 // flowSeries has the series of one flow, by metric and direction.
@@ -54,18 +182,17 @@ type flowSeries struct {
 	series   [2][2]dto.Metric
 }
 
-func gatherFlows(label string, flows *usage.Flows) (families []*dto.MetricFamily) {
-	all := flows.All()
-	if len(all) == 0 {
-		return nil
-	}
+func gatherFlows(label string, all map[string]*usage.Entry[usage.Flow], seen int64) (families []*dto.MetricFamily) {
 	for _, m := range flowMetrics[label] {
 		families = append(families, &dto.MetricFamily{Name: &m.name, Help: &m.help, Type: dto.MetricType_COUNTER.Enum(),
 			Metric: make([]*dto.Metric, 0, 2*len(all))})
 	}
 	names, rows := slices.Sorted(maps.Keys(all)), make([]flowSeries, len(all))
 	for i := range rows {
-		r, flow := &rows[i], all[names[i]]
+		r, flow := &rows[i], &usage.Flow{}
+		if e := all[names[i]]; e.Serial <= seen {
+			flow = &e.Counts
+		}
 		r.name.Name = &label
 		r.name.Value = &names[i]
 		for d := range directionPairs {

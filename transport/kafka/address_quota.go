@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/transport/kafka/quota"
 )
 
@@ -27,6 +28,9 @@ func (l *Listener) refuseAddress(conn net.Conn) bool {
 	if wait == 0 {
 		l.opts.Quotas.use(limit, 1, window, now)
 		return false
+	}
+	if ledger := l.opts.Traffic.ledger(); ledger != nil {
+		ledger.Throttles.Add(usage.Throttle{Host: ip, Quota: limit.Source, Delay: wait}, now)
 	}
 	all := l.limits.Connections
 	if all.full() || !all.add(ip, math.MaxInt64) {

@@ -2,12 +2,15 @@ package kafka
 
 import (
 	"encoding/json"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
@@ -38,8 +41,26 @@ func refuseVitals(c stage.Context, q ownRequest, p message.Problem) {
 }
 
 func onVitals(q ownRequest, c stage.Context, query *vitals.Query) {
-	source, visible := q.conn.opts.Vitals, q.viewer().maySee
-	offloadVitals(c, q, func() vitals.Reply { return source.Answer(*query, visible) })
+	source, v := q.conn.opts.Vitals, q.viewer()
+	offloadVitals(c, q, func() vitals.Reply {
+		reply := source.Answer(*query, v.maySee)
+		if (query.Usage || query.Throttles) &&
+			!v.may(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeCluster, message.ClusterResource) {
+			keepOwnUsage(&reply, v.client.Principal)
+		}
+		return reply
+	})
+}
+
+// keepOwnUsage removes what a reply reports about other users.
+func keepOwnUsage(reply *vitals.Reply, principal string) {
+	isForeign := func(user string) bool { return !usage.IsUser(user, principal) }
+	reply.Throttles = slices.DeleteFunc(reply.Throttles, func(t vitals.Throttle) bool { return isForeign(t.User) })
+	if u := reply.Usage; u != nil {
+		maps.DeleteFunc(u.Users, func(name string, _ vitals.UserTraffic) bool { return isForeign(name) })
+		delete(u.Topics, usage.Other)
+		delete(u.Topics, usage.Backups)
+	}
 }
 
 // offloadVitals makes a reply off the actor, once it is the query's turn.

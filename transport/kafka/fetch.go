@@ -50,6 +50,8 @@ type fetch struct {
 	unknownIsolation bool
 	// isProbe is set if the records do not count as traffic.
 	isProbe bool
+	// isBackup is set if they count for the user, but not for their topic.
+	isBackup bool
 	// cause is why the records cross racks, or may.
 	cause usage.Cause
 	// fullResponse is set if the response names every partition, not only those with news.

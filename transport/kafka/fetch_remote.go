@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/transport/kafka/session"
@@ -26,6 +27,8 @@ const (
 	remoteAnswerBytes = 1 << 20
 	// remoteKeepTime is how long an answer waits for the next fetch while memory is short.
 	remoteKeepTime = 2 * time.Second
+	// remotePaceSetting sets the rate of the RemotePace.
+	remotePaceSetting = "remote.fetch.paced.bytes.per.second"
 )
 
 // remoteRead is a ReadRemote whose batches the client has not got yet. A partition has at most one.
@@ -51,7 +54,7 @@ func (f *fetch) readRemote(c stage.Context, p *session.Partition, out session.Re
 	oneAtLeast bool) session.Result {
 	want := message.ReadRemote{Partition: p.Metadata.ID, Tier: out.Bounds.Tier, Offset: p.Offset, Limit: limit,
 		MaxBytes: min(int(p.MaxBytes), f.maxBytes), OneAtLeast: true}
-	switch a := f.r.conn.askRemote(c, p, want); {
+	switch a := f.askRemote(c, p, want); {
 	case a == nil || a.answer == nil || a.failed():
 		out.Deferred = true
 		out.Downloading = true
@@ -72,7 +75,8 @@ func (f *fetch) readRemote(c stage.Context, p *session.Partition, out session.Re
 
 // askRemote returns the partition's read: one without an answer, or one whose answer serves want.
 // It is nil if the connection has too many, or the node no memory.
-func (k *connection) askRemote(c stage.Context, p *session.Partition, want message.ReadRemote) *remoteRead {
+func (f *fetch) askRemote(c stage.Context, p *session.Partition, want message.ReadRemote) *remoteRead {
+	k := f.r.conn
 	rd := &k.fetchState
 	if i := slices.IndexFunc(rd.remote, func(a *remoteRead) bool { return a.ask.Partition == want.Partition }); i >= 0 {
 		a := rd.remote[i]
@@ -94,6 +98,9 @@ func (k *connection) askRemote(c stage.Context, p *session.Partition, want messa
 	rd.remote = append(rd.remote, a)
 	if a.turn.wait > 0 {
 		c.After(a.turn.wait, &delayedCall{a.beginTurn})
+		pace := usage.Quota{Setting: remotePaceSetting, Value: float64(k.opts.RemotePace.bytesPerSecond)}
+		topics := map[string]int64{f.billedTopic(want.Partition.Topic): 1}
+		f.r.countThrottle(usage.Throttle{Quota: pace, Delay: a.turn.wait, Topics: topics}, c.Now())
 	}
 	return a
 }

@@ -4,6 +4,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/stage"
@@ -66,10 +68,13 @@ func (k *connection) readFetch(c stage.Context, r *Request) (*fetch, message.Cod
 		rack := d.text()
 		f.isProbe = string(rack) == vitals.ProbeRack
 		f.hold = cut.ParseHeldRack(rack)
-		if f.hold == nil { // a backup's rack is no place
-			f.cause = fetchCause(r.Image.Broker(r.Node()), rack)
+		if f.hold != nil || string(rack) == cut.BackupRack { // such a rack is no place
+			// Any client can name it, but only one with a backup's right spares the topic's team.
+			f.isBackup = r.viewer().may(kmsg.ACLOperationAlter, kmsg.ACLResourceTypeCluster, message.ClusterResource)
+			return f, message.OK
 		}
-		if k.resolveSettings(r.Image).parsed.fetchFromClosest && f.hold == nil {
+		f.cause = fetchCause(r.Image.Broker(r.Node()), rack)
+		if k.resolveSettings(r.Image).parsed.fetchFromClosest {
 			f.rack = string(rack)
 		}
 	}

@@ -13,12 +13,12 @@ import (
 // throttled (S114).
 func (r *Request) useMutations(c stage.Context, partitions int, knowsError bool) message.Problem {
 	if exceeded := r.changeMutations(c, 0); exceeded > 0 && knowsError {
-		r.throttle = max(r.throttle, exceeded)
+		r.throttle = r.throttle.longer(delay{exceeded, quota.Mutations})
 		return message.Problem{Code: message.ThrottlingQuotaExceeded, Message: "The throttling quota has been exceeded."}
 	}
 	exceeded := r.changeMutations(c, partitions)
 	if !knowsError {
-		r.throttle = max(r.throttle, exceeded)
+		r.throttle = r.throttle.longer(delay{exceeded, quota.Mutations})
 	}
 	return message.Problem{}
 }

@@ -38,6 +38,8 @@ var ownCases = []ownCase{
 	{10100, "Trends", `{"trends":true}`, ""},
 	{10100, "WaitsOf", `{"waits_of":["g"]}`, ""},
 	{10100, "Partitions", `{"partitions":true}`, ""},
+	{10100, "Usage", `{"usage":true}`, ""},
+	{10100, "Throttles", `{"throttles":true}`, ""},
 	{10100, "", `{"later":1}`, ""},
 
 	{10800, "List", `{"list":true}`, "lease"},

@@ -97,6 +97,9 @@ var ownTags = []ownTag{
 			{name: "Trends", needs: noNeeds, handle: typed(onVitals)},
 			{name: "WaitsOf", needs: noNeeds, handle: typed(onVitals)},
 			{name: "Partitions", needs: noNeeds, handle: typed(onVitals)},
+			// These have other users only for a client that may describe the cluster.
+			{name: "Usage", needs: noNeeds, handle: typed(onVitals)},
+			{name: "Throttles", needs: noNeeds, handle: typed(onVitals)},
 			{name: anyQuery, needs: noNeeds, handle: typed(onVitals)},
 		},
 	},

@@ -39,7 +39,7 @@ type Request struct {
 	needsQuorum bool
 
 	// throttle is how long the client has to wait because of what the request has changed.
-	throttle time.Duration
+	throttle delay
 	// throttleAt is where the response has throttle_time_ms. 0: where the API's versions have it.
 	throttleAt int
 

@@ -7,8 +7,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/transport/kafka/quota"
 )
@@ -59,6 +61,47 @@ type throttling struct {
 	mutes int
 	// sender is the client for the limits of producers, groups and transactional ids.
 	sender cachedSender
+	// moved has the bytes by topic that the client has written or fetched since it was last charged.
+	// If there are none, it keeps the earlier ones, and isCharged is set.
+	moved     map[string]int64
+	isCharged bool
+}
+
+// delay is how long a client must wait, and for which quota.
+type delay struct {
+	wait time.Duration
+	kind quota.Kind
+}
+
+// longer returns the longer of two delays.
+func (d delay) longer(other delay) delay {
+	if other.wait > d.wait {
+		return other
+	}
+	return d
+}
+
+// noteMoved records bytes of a topic, which then shares the next delay.
+func (t *throttling) noteMoved(topic string, bytes int) {
+	if t.moved == nil {
+		t.moved = map[string]int64{}
+	}
+	if t.isCharged {
+		clear(t.moved)
+		t.isCharged = false
+	}
+	t.moved[topic] += int64(bytes)
+}
+
+// countThrottle passes a delay of the request's client to the ledger.
+func (r *Request) countThrottle(t usage.Throttle, now time.Time) {
+	k := r.conn
+	if ledger := k.opts.Traffic.ledger(); ledger != nil {
+		t.Principal = k.principal
+		t.ClientID = r.clientID
+		t.Host = access.RemoteAddress(k.clientConn.Remote()).String()
+		ledger.Throttles.Add(t, now)
+	}
 }
 
 // unmute ends a delay.
@@ -99,8 +142,9 @@ func (k *connection) chargeProduce(c stage.Context, r *Request) {
 		return
 	}
 	t := &k.throttling
-	r.throttle = max(k.opts.Quotas.use(limits[quota.Produced], float64(len(r.frame.Bytes)), t.window, c.Now()), k.chargeWork(c, limits))
-	if r.throttle > 0 {
+	wait := k.opts.Quotas.use(limits[quota.Produced], float64(len(r.frame.Bytes)), t.window, c.Now())
+	r.throttle = delay{wait, quota.Produced}.longer(k.chargeWork(c, limits))
+	if r.throttle.wait > 0 {
 		t.exceededBy = r
 	}
 }
@@ -118,25 +162,37 @@ func (k *connection) chargeQuotas(c stage.Context, r *Request, bytesOut int) {
 	}
 	throttle := r.throttle
 	if r.Key == fetchKey || r.Key == shareFetchKey {
-		throttle = max(throttle, k.opts.Quotas.use(limits[quota.Fetched], float64(bytesOut), t.window, c.Now()))
+		wait := k.opts.Quotas.use(limits[quota.Fetched], float64(bytesOut), t.window, c.Now())
+		throttle = throttle.longer(delay{wait, quota.Fetched})
 	}
-	throttle = max(throttle, k.chargeWork(c, limits)).Round(time.Millisecond)
-	if throttle > 0 {
-		r.reportThrottle(throttle)
-		t.mutes++
-		c.After(throttle, &unmute{})
+	throttle = throttle.longer(k.chargeWork(c, limits))
+	t.isCharged = true
+	wait := throttle.wait.Round(time.Millisecond)
+	if wait <= 0 {
+		return
+	}
+	r.reportThrottle(wait)
+	t.mutes++
+	c.After(wait, &unmute{})
+	counted := usage.Throttle{Quota: limits[throttle.kind].Source, Delay: wait}
+	if throttle.kind != quota.Mutations {
+		counted.Topics = t.moved
+	}
+	if counted.Quota.Setting != "" { // the quota can be gone since the request has started
+		r.countThrottle(counted, c.Now())
 	}
 }
 
 // chargeWork counts the actor's work so far, also that on the current message, which may start many
 // requests. It returns the throttle time.
-func (k *connection) chargeWork(c stage.Context, limits *quota.Limits) time.Duration {
+func (k *connection) chargeWork(c stage.Context, limits *quota.Limits) delay {
 	t := &k.throttling
 	t.endWork(c)
 	t.beginWork(c)
 	work := t.processing
 	t.processing = 0
-	return min(k.opts.Quotas.use(limits[quota.Processing], work.Seconds(), t.window, c.Now()), processingThrottleMax)
+	wait := k.opts.Quotas.use(limits[quota.Processing], work.Seconds(), t.window, c.Now())
+	return delay{min(wait, processingThrottleMax), quota.Processing}
 }
 
 // processingThrottleMax bounds the throttle time for request_percentage, as in Kafka (KIP-124).

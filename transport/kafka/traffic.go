@@ -44,6 +44,14 @@ type Traffic struct {
 	warnings expiredWarnings
 }
 
+// ledger returns nil if there is none. t may be nil.
+func (t *Traffic) ledger() *usage.Traffic {
+	if t == nil {
+		return nil
+	}
+	return t.Ledger
+}
+
 // TrafficTotals are bytes in, bytes out, records in and records out.
 type TrafficTotals [4]int64
 
@@ -65,6 +73,8 @@ type topicUse struct {
 type notedUse struct {
 	traffic *topicTraffic
 	at      time.Time
+	// name is the topic's name in the ledger.
+	name string
 	// ofTopic and ofUser are nil without a ledger.
 	ofTopic, ofUser *usage.Flow
 }
@@ -85,11 +95,8 @@ func (r *Request) countTraffic(id message.PartitionID, writes bool, records int6
 			Host: access.RemoteAddress(k.clientConn.Remote()).String()}
 		noted = notedUse{traffic: k.opts.Traffic.noteClient(use.topic, who, r.arrived), at: r.arrived}
 		if ledger := k.opts.Traffic.Ledger; ledger != nil {
-			name := usage.Other
-			if t := r.Image.StoredTopic(id.Topic); t != nil {
-				name = t.Name
-			}
-			noted.ofTopic = ledger.Topics.Of(name)
+			noted.name = r.ledgerName(id.Topic)
+			noted.ofTopic = ledger.Topics.Of(noted.name)
 			noted.ofUser = ledger.OfUser(k.principal)
 		}
 		k.topicUses[use] = noted
@@ -101,17 +108,44 @@ func (r *Request) countTraffic(id message.PartitionID, writes bool, records int6
 	if noted.ofTopic != nil {
 		noted.ofTopic.Add(direction, int64(bytes), records)
 		noted.ofUser.Add(direction, int64(bytes), records)
+		if k.limits(r) != nil {
+			k.throttling.noteMoved(noted.name, bytes)
+		}
 	}
 	noted.traffic.totals[direction].Add(int64(bytes))
 	noted.traffic.totals[2+direction].Add(records)
 	noted.traffic.partitions.of(id.Index)[direction].Add(int64(bytes))
 }
 
+// ledgerName returns the name of a topic in the ledger.
+func (r *Request) ledgerName(id message.TopicID) string {
+	if t := r.Image.StoredTopic(id); t != nil {
+		return t.Name
+	}
+	return usage.Other
+}
+
+// billedTopic returns the name under which the fetch counts a topic's records.
+func (f *fetch) billedTopic(id message.TopicID) string {
+	if f.isBackup {
+		return usage.Backups
+	}
+	return f.r.ledgerName(id)
+}
+
 // countFetched counts the records of a partition in a response, from the wanted offset on.
 func (f *fetch) countFetched(p *session.Partition) {
-	if s := &p.Result.Slice; s.Bytes > 0 {
-		f.r.countTraffic(p.Metadata.ID, false, max(s.Next-max(s.First, p.Offset), 0), s.Bytes)
-		f.r.conn.opts.Traffic.countCause(f.cause, s.Bytes)
+	s, k := &p.Result.Slice, f.r.conn
+	if s.Bytes <= 0 {
+		return
+	}
+	k.opts.Traffic.countCause(f.cause, s.Bytes)
+	records := max(s.Next-max(s.First, p.Offset), 0)
+	if !f.isBackup {
+		f.r.countTraffic(p.Metadata.ID, false, records, s.Bytes)
+	} else if ledger := k.opts.Traffic.ledger(); ledger != nil {
+		ledger.Topics.Of(usage.Backups).Add(usage.Out, int64(s.Bytes), records)
+		ledger.OfUser(k.principal).Add(usage.Out, int64(s.Bytes), records)
 	}
 }
 

@@ -1,9 +1,7 @@
 package usage
 
 import (
-	"maps"
 	"strings"
-	"sync"
 	"sync/atomic"
 )
 
@@ -16,11 +14,11 @@ const (
 	Out
 )
 
-// Other is the name of the flow that all share who have none of their own. No topic can have it.
-const Other = "(other)"
+// Backups stands among the topics for what backups read, so that no team is billed for it.
+const Backups = "(backups)"
 
-// userBytesMax is the length at which a user's name is cut.
-const userBytesMax = 128
+// labelBytesMax is the length at which the name of a user or a client is cut.
+const labelBytesMax = 128
 
 // Flow counts the traffic of one topic or user. Its counts only rise.
 type Flow struct {
@@ -31,58 +29,6 @@ type Flow struct {
 func (f *Flow) Add(d Direction, bytes, records int64) {
 	f.Bytes[d].Add(bytes)
 	f.Records[d].Add(records)
-}
-
-// Flows has a flow for each name, up to a limit. A name keeps its flow until it is forgotten, so
-// no count moves from one series to another. Any goroutine may use it.
-type Flows struct {
-	namesMax int
-	other    Flow
-
-	mu     sync.RWMutex
-	byName map[string]*Flow
-}
-
-// Of returns the flow of a name. A caller that keeps it asks again from time to time.
-func (f *Flows) Of(name string) *Flow {
-	f.mu.RLock()
-	flow, isFull := f.byName[name], len(f.byName) >= f.namesMax
-	f.mu.RUnlock()
-	if flow == nil && !isFull && name != Other {
-		flow = f.add(name)
-	}
-	if flow == nil {
-		return &f.other
-	}
-	return flow
-}
-
-// add returns nil if there is no room.
-func (f *Flows) add(name string) *Flow {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.byName[name] == nil && len(f.byName) < f.namesMax {
-		f.byName[strings.Clone(name)] = &Flow{}
-	}
-	return f.byName[name]
-}
-
-// All returns the flows by name. It has Other once that has counted something.
-func (f *Flows) All() map[string]*Flow {
-	f.mu.RLock()
-	all := maps.Clone(f.byName)
-	f.mu.RUnlock()
-	if f.other.Records[In].Load()+f.other.Records[Out].Load() > 0 {
-		all[Other] = &f.other
-	}
-	return all
-}
-
-// Forget drops the flows of some names, which makes room for others.
-func (f *Flows) Forget(isGone func(name string) bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	maps.DeleteFunc(f.byName, func(name string, _ *Flow) bool { return isGone(name) })
 }
 
 // Cause is why bytes leave a rack, or may.
@@ -102,21 +48,43 @@ const (
 	Causes
 )
 
-// Traffic has what the clients of a node write and read, over all protocols.
+// Traffic has what the clients of a node write and read, and how long they wait, over all
+// protocols.
 type Traffic struct {
-	Topics, Users Flows
+	Topics, Users *Table[Flow]
+	Throttles     Throttles
 	// Racks has bytes by cause.
 	Racks [Causes]atomic.Int64
+
+	serials atomic.Int64
 }
 
 // NewTraffic returns a ledger for so many topics, and as many users.
 func NewTraffic(namesMax int) *Traffic {
-	return &Traffic{Topics: Flows{namesMax: namesMax, byName: map[string]*Flow{}},
-		Users: Flows{namesMax: namesMax, byName: map[string]*Flow{}}}
+	t := &Traffic{}
+	t.Topics = newTable[Flow](namesMax, &t.serials)
+	t.Users = newTable[Flow](namesMax, &t.serials)
+	t.Throttles.Quotas = newTable[Delays](namesMax, &t.serials)
+	t.Throttles.Topics = newTable[Delays](namesMax, &t.serials)
+	t.Throttles.clients = map[throttledKey]*Throttled{}
+	return t
 }
 
-// OfUser returns the flow of a principal. Its name is valid UTF-8, as a label must be.
-func (t *Traffic) OfUser(principal string) *Flow {
-	name := strings.TrimPrefix(principal, "User:")
-	return t.Users.Of(strings.ToValidUTF8(name[:min(len(name), userBytesMax)], "?"))
+// NamesMax returns how many topics have their own entries.
+func (t *Traffic) NamesMax() int { return t.Topics.namesMax }
+
+// Serial returns the serial of the newest entry.
+func (t *Traffic) Serial() int64 { return t.serials.Load() }
+
+// OfUser returns the flow of a principal.
+func (t *Traffic) OfUser(principal string) *Flow { return t.Users.Of(userName(principal)) }
+
+// IsUser reports whether a user's name in the ledger stands for this principal alone.
+func IsUser(name, principal string) bool {
+	return name != "" && name != Other && name == strings.TrimPrefix(principal, "User:")
 }
+
+func userName(principal string) string { return label(strings.TrimPrefix(principal, "User:")) }
+
+// label returns a short name in valid UTF-8, as a metric's label must be.
+func label(name string) string { return strings.ToValidUTF8(name[:min(len(name), labelBytesMax)], "?") }

@@ -14,13 +14,13 @@ func TestFurtherNamesShareOneFlowUntilThereIsRoom(t *testing.T) {
 	}
 	all := traffic.Users.All()
 	names := slices.Sorted(maps.Keys(all))
-	if !slices.Equal(names, []string{Other, "a?", strings.Repeat("b", 128)}) || all[Other].Bytes[In].Load() != 20 {
+	if !slices.Equal(names, []string{Other, "a?", strings.Repeat("b", 128)}) || all[Other].Counts.Bytes[In].Load() != 20 {
 		t.Fatalf("there are the flows %q", names)
 	}
-	traffic.Users.Forget(func(name string) bool { return name == "a?" })
+	traffic.Users.Forget(func(name string, _ *Flow) bool { return name == "a?" })
 	traffic.OfUser("User:c").Add(Out, 5, 1)
 	all = traffic.Users.All()
-	if all["c"].Bytes[Out].Load() != 5 || all[Other].Bytes[In].Load() != 20 {
+	if all["c"].Counts.Bytes[Out].Load() != 5 || all[Other].Counts.Bytes[In].Load() != 20 {
 		t.Errorf("after one is forgotten: %v", all)
 	}
 	if n := testing.AllocsPerRun(100, func() { traffic.OfUser("User:c").Add(In, 1, 1) }); n > 0 {

@@ -29,7 +29,8 @@ type Node struct {
 	// The pools refuse nothing themselves. Their holders keep to what is allowed.
 	StreamIndexes, QueueIndexes, NATSUnacked *shares.Pool
 	// Traffic has no limit in bytes: it only counts.
-	Traffic *Traffic
+	Traffic    *Traffic
+	ClosedLogs *ClosedLogs
 }
 
 // New returns empty ledgers for a node with a memory limit; zero stands for 1 GiB.
@@ -46,6 +47,7 @@ func New(l setting.Layers, memoryBytes int64) *Node {
 		QueueIndexes:     shares.NewPool(shares.QueueIndexes, shares.QueueIndexes.Of(memory)),
 		NATSUnacked:      shares.NewPool(shares.NATSUnacked, shares.NATSUnacked.Of(memory)),
 		Traffic:          NewTraffic(int(l.Number("http.usage.metrics.max"))),
+		ClosedLogs:       &ClosedLogs{},
 	}
 }
 

@@ -29,6 +29,9 @@ func Blocks(e *admin.Explanation, links ...func(admin.Cause) []web.Link) (blocks
 			n.Title = "The group reads more slowly than records arrive"
 			// The cause's text has the lag of another moment than the rest of the page.
 			n.Text = "It commits, but its lag only grows."
+		case admin.ReasonThrottled:
+			n.Tone = web.Warning
+			n.Title = "A quota throttles the group"
 		case admin.ReasonUnreadRecords:
 			n.Tone = web.Warning
 			n.Title = "The group loses records to retention, or soon will"

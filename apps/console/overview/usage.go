@@ -1,11 +1,12 @@
 package overview
 
 import (
-	"cmp"
 	"errors"
-	"maps"
 	"slices"
+	"strings"
+	"time"
 
+	"github.com/troupe-broker/troupe/apps/console/lag"
 	"github.com/troupe-broker/troupe/apps/console/web"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/admin"
@@ -14,79 +15,123 @@ import (
 
 const usageIcon = "M5 20v-7M12 20V4M19 20v-11"
 
-// UsageSection returns the page with the traffic of topics, users and racks.
+// UsageSection returns the page with the usage of prefixes, topics, users and racks.
 func UsageSection() web.Section {
 	return web.Section{Title: "Usage", Path: "usage", Icon: usageIcon,
 		Pages: map[string]web.PageFunc{"usage": usagePage}}
 }
 
 func usagePage(r *web.Request) (*web.Page, error) {
-	page := &web.Page{Title: "Usage", Refresh: refresh, Lead: "What clients write and read, without replication."}
-	trends, err := r.Admin().Trends(r.Context())
-	if err != nil {
-		page.Add(web.Problem("The traffic of topics is unknown", err))
-	} else {
-		page.Add(topicUsage(r, trends.Topics))
-	}
-	if r.User.HasOwnToken && r.User.IsRestricted { // the users can be another team's
+	page := &web.Page{Title: "Usage", Refresh: refresh, Lead: "What topics store and clients write and read, " +
+		"without replication. Rates cover ten seconds, and totals begin at each node's start."}
+	u, err := r.Admin().Usage(r.Context())
+	if errors.Is(err, admin.ErrNotReported) {
+		page.Add(web.Notice{Tone: web.Info, Text: "These brokers do not report their usage."})
+		return page, nil
+	} else if err != nil {
+		page.Add(web.Problem("The usage is unknown", err))
 		return page, nil
 	}
-	users, missing, err := r.Admin().UserTraffic(r.Context())
-	switch {
-	case errors.Is(err, admin.ErrNotReported):
-		page.Add(web.Notice{Tone: web.Info, Text: "These brokers do not report the traffic of users and racks."})
-	case err != nil:
-		page.Add(web.Problem("The traffic of users is unknown", err))
-	default:
-		table := userUsage(r, users)
-		table.IsPartial = len(missing) > 0
-		page.Add(table)
-		reports, _ := r.Admin().Vitals(r.Context()) // the table above shows a failure
-		if crossing := admin.CrossRackTraffic(reports); crossing != (vitals.RackTraffic{}) {
-			page.Add(rackUsage(r, crossing))
-		}
+	view := usageView{r, len(u.Missing) > 0}
+	if view.isPartial {
+		page.Add(web.Notice{Tone: web.Warning, Title: "The sums are incomplete", Text: u.MissingText()})
+	}
+	showsUsers := !r.User.HasOwnToken || !r.User.IsRestricted // the users can be another team's
+	if showsUsers && len(u.Throttles) > 0 {
+		page.Add(view.throttles(u.Throttles))
+	}
+	page.Add(view.prefixes(u.ByPrefix()), view.topics(u.Topics))
+	if !showsUsers {
+		return page, nil
+	}
+	page.Add(view.users(u.Users))
+	reports, _ := r.Admin().Vitals(r.Context()) // a user without the right gets no table
+	if crossing := admin.CrossRackTraffic(reports); crossing != (vitals.RackTraffic{}) {
+		page.Add(rackUsage(r, crossing))
 	}
 	return page, nil
 }
 
-// rateColumns returns the columns for names, which sort the busiest first.
-func rateColumns(names []string, of func(name string) vitals.Rates) []web.Column[string] {
-	slices.SortStableFunc(names, func(a, b string) int {
-		return cmp.Compare(of(b).BytesIn+of(b).BytesOut, of(a).BytesIn+of(a).BytesOut)
-	})
-	records := func(n float64) web.Cell { return web.Measure(n, text.Rounded(n)+"/s") }
-	return []web.Column[string]{
-		{Name: "Written", Numeric: true, Cell: func(name string) web.Cell { return bytesRate(of(name).BytesIn) }},
-		{Name: "Read", Numeric: true, Cell: func(name string) web.Cell { return bytesRate(of(name).BytesOut) }},
-		{Name: "Records written", Numeric: true, Minor: true,
-			Cell: func(name string) web.Cell { return records(of(name).RecordsIn) }},
-		{Name: "Records read", Numeric: true, Minor: true,
-			Cell: func(name string) web.Cell { return records(of(name).RecordsOut) }},
-	}
+// usageView makes the tables of the page.
+type usageView struct {
+	r *web.Request
+	// isPartial is set if the part of a node is missing.
+	isPartial bool
 }
 
-func topicUsage(r *web.Request, topics map[string]vitals.Rates) *web.Table {
-	names := slices.Sorted(maps.Keys(topics))
-	columns := append([]web.Column[string]{
-		{Name: "Topic", Cell: func(name string) web.Cell { return web.Name(name, web.TopicURL(name)) }},
-	}, rateColumns(names, func(name string) vitals.Rates { return topics[name] })...)
-	table := web.NewTable(r, "topics", names, columns...).Titled("Topics")
-	table.Empty = "No topic that you may see has had traffic in the last ten seconds."
+type usageColumn = web.Column[admin.UsageRow]
+
+// sum returns a column of numbers that add up over nodes.
+func (v usageView) sum(name string, isMinor bool, cell func(admin.UsageRow) web.Cell) usageColumn {
+	return usageColumn{Name: name, Numeric: true, Minor: isMinor,
+		Cell: func(row admin.UsageRow) web.Cell { return lag.AtLeast(cell(row), v.isPartial) }}
+}
+
+func (v usageView) stored() usageColumn {
+	return v.sum("Stored", false, func(row admin.UsageRow) web.Cell { return web.Bytes(row.StoredBytes) })
+}
+
+// table returns one with the columns for traffic after the first ones.
+func (v usageView) table(id, title, empty string, rows []admin.UsageRow, first ...usageColumn) *web.Table {
+	type row = admin.UsageRow
+	records := func(n float64) web.Cell { return web.Measure(n, text.Rounded(n)+"/s") }
+	table := web.NewTable(v.r, id, rows, slices.Concat(first, []usageColumn{
+		v.sum("Written", false, func(r row) web.Cell { return bytesRate(r.PerSecond.BytesIn) }),
+		v.sum("Read", false, func(r row) web.Cell { return bytesRate(r.PerSecond.BytesOut) }),
+		v.sum("Records written", true, func(r row) web.Cell { return records(r.PerSecond.RecordsIn) }),
+		v.sum("Records read", true, func(r row) web.Cell { return records(r.PerSecond.RecordsOut) }),
+		v.sum("Written since start", true, func(r row) web.Cell { return web.Bytes(r.BytesIn) }),
+		v.sum("Read since start", true, func(r row) web.Cell { return web.Bytes(r.BytesOut) }),
+		v.sum("Throttled", true, func(r row) web.Cell { return web.Duration(r.Throttled()) }),
+	})...).Titled(title)
+	table.Empty = empty
+	table.IsPartial = v.isPartial
 	return table
 }
 
-func userUsage(r *web.Request, users map[string]vitals.UserTraffic) *web.Table {
-	names := slices.Sorted(maps.Keys(users))
-	columns := slices.Concat([]web.Column[string]{
-		{Name: "User", Cell: func(name string) web.Cell { return web.Name(name, "") }},
-	}, rateColumns(names, func(name string) vitals.Rates { return users[name].Rates }), []web.Column[string]{
-		{Name: "Written since start", Numeric: true, Minor: true,
-			Cell: func(name string) web.Cell { return web.Bytes(users[name].TotalIn) }},
-		{Name: "Read since start", Numeric: true, Minor: true,
-			Cell: func(name string) web.Cell { return web.Bytes(users[name].TotalOut) }},
-	})
-	table := web.NewTable(r, "users", names, columns...).Titled("Users")
-	table.Empty = "No user has written or read records since the nodes started."
+const noTopicUsage = "No topic that you may see has records or traffic."
+
+func (v usageView) prefixes(rows []admin.UsageRow) *web.Table {
+	name := usageColumn{Name: "Prefix", Cell: func(row admin.UsageRow) web.Cell { return web.Name(row.Name, "") }}
+	return v.table("prefixes", "Prefixes", noTopicUsage, rows, name, v.stored())
+}
+
+func (v usageView) topics(rows []admin.UsageRow) *web.Table {
+	name := usageColumn{Name: "Topic", Cell: func(row admin.UsageRow) web.Cell {
+		if strings.HasPrefix(row.Name, "(") { // (other) and (backups) are no topics
+			return web.Name(row.Name, "")
+		}
+		return web.Name(row.Name, web.TopicURL(row.Name))
+	}}
+	return v.table("topics", "Topics", noTopicUsage, rows, name, v.stored())
+}
+
+func (v usageView) users(rows []admin.UsageRow) *web.Table {
+	columns := []usageColumn{{Name: "User", Cell: func(row admin.UsageRow) web.Cell { return web.Name(row.Name, "") }}}
+	if slices.ContainsFunc(rows, func(row admin.UsageRow) bool { return row.ReadableName != "" }) {
+		columns = append(columns, usageColumn{Name: "Name", Searched: true,
+			Cell: func(row admin.UsageRow) web.Cell { return web.Text(row.ReadableName) }})
+	}
+	return v.table("users", "Users", "No user that you may see has written or read records since the nodes started.",
+		rows, columns...)
+}
+
+func (v usageView) throttles(all []admin.Throttle) *web.Table {
+	type row = admin.Throttle
+	table := web.NewTable(v.r, "throttles", all, []web.Column[row]{
+		{Name: "User", Cell: func(t row) web.Cell { return web.Name(t.User, "").WithNote(t.Name) }},
+		{Name: "Client ID", Searched: true, Cell: func(t row) web.Cell { return web.Name(t.ClientID, "").WithNote(t.Host) }},
+		{Name: "Quota", Cell: func(t row) web.Cell { return web.Text(t.QuotaText()) }},
+		{Name: "Node", Numeric: true, Minor: true, Cell: func(t row) web.Cell { return web.ID(t.Node) }},
+		{Name: "Throttled", Numeric: true, Minor: true, Cell: func(t row) web.Cell { return web.Duration(t.Total) }},
+		{Name: "Last", Numeric: true, Minor: true, Cell: func(t row) web.Cell {
+			if ago := t.Ago.Round(time.Second); ago > 0 {
+				return web.Measure(ago.Seconds(), text.Duration(ago)+" ago")
+			}
+			return web.Measure(0, "now")
+		}},
+	}...).Titled("Throttled in the last hour")
+	table.IsPartial = v.isPartial
 	return table
 }
 

@@ -46,6 +46,9 @@ type Hold struct {
 	Partitions map[string][]int32 `json:"partitions"`
 }
 
+// BackupRack is the rack with which a backup reads a log that has no hold.
+const BackupRack = "troupe-backup"
+
 const heldRackPrefix = "troupe-hold "
 
 // HeldRack returns the rack with which a Fetch of one partition reads the log as it was at a hold's

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 )
 
 // Kind is what a quota limits.
@@ -30,6 +31,8 @@ type Limit struct {
 	Rate float64
 	// account names those who share the quota.
 	account string
+	// Source is the quota as an operator has set it.
+	Source usage.Quota
 }
 
 // Limits are the quotas of a client, by kind.
@@ -79,10 +82,11 @@ func ForClient(img *image.Image, user, client string) (all Limits) {
 			if !ok || all[kind].Rate != 0 {
 				continue
 			}
+			source := usage.Quota{Setting: name, Value: rate, User: l.user.name(user), ClientID: l.client.name(client)}
 			if Kind(kind) == Processing {
 				rate /= 100 // of one processor
 			}
-			all[kind] = Limit{rate, account(Kind(kind), l.sharers(user, client))}
+			all[kind] = Limit{rate, account(Kind(kind), l.sharers(user, client)), source}
 		}
 	}
 	return all
@@ -97,6 +101,17 @@ func (p part) of(kind, name string) message.QuotaEntity {
 		return message.QuotaEntity{{Type: kind}}
 	}
 	return nil
+}
+
+// name returns the part as "troupe quota" writes it.
+func (p part) name(own string) string {
+	switch p {
+	case exact:
+		return own
+	case standard:
+		return "*"
+	}
+	return ""
 }
 
 // sharers returns whom a quota at this level is shared by.
@@ -125,9 +140,11 @@ const accountNameMax = 256
 
 // ForAddress returns the quota for new connections of an IP address.
 func ForAddress(img *image.Image, ip string) Limit {
+	const name = "connection_creation_rate"
 	for _, p := range []part{exact, standard} {
-		if rate, ok := img.Quota(p.of("ip", ip)).Value("connection_creation_rate"); ok {
-			return Limit{rate, account(Connections, exact.of("ip", ip))}
+		if rate, ok := img.Quota(p.of("ip", ip)).Value(name); ok {
+			source := usage.Quota{Setting: name, Value: rate, IP: p.name(ip)}
+			return Limit{rate, account(Connections, exact.of("ip", ip)), source}
 		}
 	}
 	return Limit{}
