@@ -59,7 +59,7 @@ func TestAnIdleTopicKeepsItsSizeEverywhere(t *testing.T) {
 	n.produce("ads.archive") // the log can close again before the next measurement
 	n.awaitClosed("ads.archive")
 	n.awaitStored("ads.archive", 2*size)
-	n.troupe("topic delete-records ads.old=end --yes")
+	n.troupe("topic delete-records ads.old=end")
 	n.awaitClosed("ads.old")
 	n.awaitStored("ads.old", 0)
 	n.troupe("topic list", "SIZE", fmt.Sprint(2*size, " B"))
