@@ -47,7 +47,7 @@ func (n *Node) openLog(to io.Writer) {
 	n.config.logLevel.Set(level.configured)
 	n.log = n.config.Logger(logWriter{n.output, generalLog})
 	logger := func(kind logKind) *slog.Logger { return n.config.loggerAt(level, logWriter{n.output, kind}) }
-	n.audit = audit.NewSplit(logger(accessLog), logger(changeLog))
+	n.audit = audit.NewSplit(logger(accessLog), logger(changeLog), audit.NewRoster(n.currentImage))
 }
 
 // awaitLastLines flushes the output, unless the program that shares it does so.

@@ -29,6 +29,7 @@ func (m Machine) Start(ctx context.Context, c *Config, logs io.Writer) (*Node, e
 	if err := n.start(); err != nil {
 		return nil, withDamageRemedy(errors.Join(err, n.Close()))
 	}
+	go n.storeNames()
 	n.output.Flush(StartLogTimeout)
 	return n, nil
 }

@@ -23,6 +23,7 @@ const itemsPerRequest = 500
 
 // additions are the metadata of a backup that the cluster lacks.
 type additions struct {
+	blocks   []backup.Block
 	users    []restoring.User
 	rules    []kmsg.CreateACLsRequestCreation
 	quotas   []kmsg.AlterClientQuotasRequestEntry
@@ -45,6 +46,7 @@ func (r *restoration) planAdditions(ctx context.Context) (a additions, err error
 	if err != nil {
 		return a, err
 	}
+	a.blocks = r.missingBlocks(m.Saved.Blocks)
 	if r.wants(Users) {
 		a.users = r.missingUsers(m.Saved.Credentials)
 	}
@@ -207,8 +209,12 @@ func refusalError(code int16, text *string) error {
 	return problemError(message.Problem{Code: message.Code(code), Message: *cmp.Or(text, new(""))})
 }
 
-// add adds the rules last, since they can take this client's rights away.
+// add adds the blocks first, before their users can log in. It adds the rules last, since they can
+// take this client's rights away.
 func (r *restoration) add(ctx context.Context, a additions) error {
+	if err := r.addBlocks(ctx, a.blocks); err != nil {
+		return fmt.Errorf("the blocks cannot be restored: %w", err)
+	}
 	for _, step := range []struct {
 		part Part
 		add  func(context.Context, additions) error

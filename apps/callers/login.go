@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/client/blocks"
 	"github.com/troupe-broker/troupe/internal/client/level"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
@@ -21,9 +22,9 @@ import (
 const (
 	// CheckTimeout is how long a broker may take for a handshake or a login.
 	CheckTimeout = 5 * time.Second
-	// recheckInterval is how often a login in use is tried again, since brokers keep the connections
-	// of a user who is deleted or whose password has changed.
-	recheckInterval = 5 * time.Second
+	// recheckInterval is how often a login in use is tried again, so that a block, a deletion or a new
+	// password ends its session.
+	recheckInterval = blocks.Interval
 )
 
 // Login makes the clients of one user.

@@ -221,6 +221,9 @@ func (c sharedCluster) Identify(r *http.Request) (*Login, error) {
 	login.IsValid = func() bool {
 		return c.signOn.sessions.find(found.key, false) != nil && grant.Person() == login.person
 	}
+	if err := refuseBlocked(c.service, &login, login.person); err != nil {
+		return nil, err
+	}
 	if c.isPersonal {
 		login.service = "User:" + login.person.Subject // unless the brokers read another claim
 		login.Open = func(netip.AddrPort) (*Clients, error) {

@@ -133,6 +133,9 @@ func (p Policy) Decider(rules []Rule) (allows func(principal string, a Action) b
 // Test reads the cluster's rules and settings, and decides by them. note is about groups, and may
 // be empty.
 func Test(ctx context.Context, client *kgo.Client, t Target) (answers []Answer, note string, err error) {
+	if answers = blockedAnswers(ctx, client, t); len(answers) > 0 {
+		return answers, "", nil
+	}
 	rules, err := ListRules(ctx, client, t.Applicable())
 	if err != nil {
 		return nil, "", err
@@ -150,5 +153,5 @@ func Test(ctx context.Context, client *kgo.Client, t Target) (answers []Answer, 
 	}
 	t.MemberOf, note = t.memberships(ctx, client, rules)
 	answers, err = policy.enforced().Decide(rules, t)
-	return answers, note, err
+	return answers, strings.TrimSpace(note + " " + readableNameNote(ctx, client, t)), err
 }

@@ -17,7 +17,7 @@ const readOnly = `acl list, acl test, backup list, backup verify, cluster status
 	log verify, metadata dump, mirror list, mirror status, mirror verify, node list, partition list, queue describe,
 	queue list, queue peek, quota list, ready, salvage list, schema check, schema diff, schema get, schema list,
 	table diff, table status, topic describe, topic list, txn describe, txn hanging, txn list, usage,
-	user list, version`
+	user blocks, user list, version`
 
 // leafCommands returns the commands that run, by their paths without "troupe".
 func leafCommands() map[string]*cobra.Command {

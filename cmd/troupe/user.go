@@ -12,11 +12,11 @@ import (
 )
 
 func newUser() *cobra.Command {
-	return commandGroup("user", "Add, list and delete users, and change their passwords", `  troupe user add anna
+	return commandGroup("user", "Add, list, block and delete users, and change passwords", `  troupe user add anna
   troupe user list
   troupe user password anna --new-password-file anna.txt
   troupe user delete anna`,
-		newUserAdd(), newUserList(), newUserPassword(), newUserDelete())
+		newUserAdd(), newUserList(), newUserPassword(), newUserDelete(), newUserBlock(), newUserUnblock(), newUserBlocks())
 }
 
 func newUserList() *cobra.Command {

@@ -47,10 +47,20 @@ type Metadata struct {
 	Credentials []Credential `json:"credentials,omitempty"`
 	ACLs        []ACL        `json:"acls,omitempty"`
 	Quotas      []Quota      `json:"quotas,omitempty"`
+	Blocks      []Block      `json:"blocks,omitempty"`
 	// Configs are the dynamic settings of everything but topics, without passwords.
 	Configs []Config `json:"configs,omitempty"`
 	// Retention is that of a topic without settings of its own.
 	Retention Retention `json:"retention"`
+}
+
+// Block shuts a person or a service out. Its fields are as in protocol.Block.
+type Block struct {
+	Name       string    `json:"name"`
+	Principals []string  `json:"principals,omitempty"`
+	Reason     string    `json:"reason,omitempty"`
+	By         string    `json:"by,omitempty"`
+	At         time.Time `json:"at"`
 }
 
 // Retention has the values of retention.ms, retention.bytes and cleanup.policy.

@@ -85,6 +85,7 @@ const otherCommands = `acl allow, acl deny, acl remove, backup create, backup pr
 	queue work, quota set, quota unset, restore, salvage produce, schema copy, schema delete, schema register,
 	schema register-tree, server, sim, streams reset, table diff, table reread, table status, table sync, topic alter,
 	topic copy, topic create, topic delete, topic delete-records, topic undelete, txn abort, txn end, user add,
+	user block, user blocks, user unblock,
 	user delete, user password, kubernetes await-restore, kubernetes configure, kubernetes operate,
 	kubernetes prepare-scale, kubernetes recover, kubernetes restore`
 

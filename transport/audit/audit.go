@@ -17,6 +17,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"slices"
@@ -25,6 +26,9 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // The messages of the lines.
@@ -48,6 +52,8 @@ type Client struct {
 	Listener string
 	// Principal is like "User:alice". It is not used before a login.
 	Principal string
+	// Names are the readable names in the client's token. The log remembers them from its login.
+	Names []string
 	// Groups are in the line of a login.
 	Groups *access.Groups
 	// Remote is the client's address, with or without its port.
@@ -64,10 +70,19 @@ func (c Client) host() string {
 	return c.Remote
 }
 
+// identify returns the attributes with which the lines about a principal begin.
+func (l *Log) identify(who Client) []any {
+	all := []any{"principal", shorten(who.Principal)}
+	if name := l.roster.nameOf(who.Principal); name != "" {
+		all = append(all, "name", name)
+	}
+	return append(all, "remote", who.Remote, "listener", who.Listener)
+}
+
 // attributes returns those with which the lines about a request begin.
-func (c Client) attributes(request string, a access.Action) []any {
-	return []any{"principal", shorten(c.Principal), "remote", c.Remote, "listener", c.Listener, "client", shorten(c.ID),
-		"request", shorten(request), "operation", a.Operation.String(), "resource", a.Type.String() + ":" + shorten(a.Name)}
+func (l *Log) attributes(who Client, request string, a access.Action) []any {
+	return append(l.identify(who), "client", shorten(who.ID), "request", shorten(request),
+		"operation", a.Operation.String(), "resource", a.Type.String()+":"+shorten(a.Name))
 }
 
 // Log is the audit log. Its methods may be called from any goroutine. Nil writes nothing.
@@ -75,6 +90,8 @@ type Log struct {
 	log *slog.Logger
 	// changes gets the administrative changes instead of log.
 	changes *slog.Logger
+	// roster is nil outside a node.
+	roster *Roster
 
 	// mu guards the fields below.
 	mu sync.Mutex
@@ -88,22 +105,49 @@ type Log struct {
 const interval = time.Minute
 
 // New returns an audit log that writes to log.
-func New(log *slog.Logger) *Log { return NewSplit(log, log) }
+func New(log *slog.Logger) *Log { return NewSplit(log, log, nil) }
 
-// NewSplit returns an audit log that writes administrative changes to a logger of their own.
-func NewSplit(log, changes *slog.Logger) *Log { return &Log{log: log, changes: changes} }
+// NewSplit returns an audit log that writes administrative changes to a logger of their own. It
+// enters all logins in roster, which may be nil.
+func NewSplit(log, changes *slog.Logger, roster *Roster) *Log {
+	return &Log{log: log, changes: changes, roster: roster}
+}
+
+// Roster returns who has logged in. It may be nil.
+func (l *Log) Roster() *Roster {
+	if l == nil {
+		return nil
+	}
+	return l.roster
+}
+
+// RefuseBlocked returns an error for a client whose credentials are right, if a block covers it,
+// and records that. The error's text is for the client too.
+func (l *Log) RefuseBlocked(img *image.Image, who Client) error {
+	if img.BlockOf(message.Person{Principal: who.Principal, Names: who.Names}) == nil {
+		return nil
+	}
+	l.Roster().noteNames(who)
+	shown := who.Principal
+	if name := l.Roster().nameOf(who.Principal); name != "" {
+		shown += " (" + name + ")"
+	}
+	err := fmt.Errorf("%s %s", shown, protocol.BlockedText)
+	l.LoginFailed(who, strings.TrimPrefix(who.Principal, message.UserPrefix), err.Error())
+	return err
+}
 
 // LoggedIn records that a client has been authenticated.
 func (l *Log) LoggedIn(who Client) {
 	if l == nil {
 		return
 	}
-	source := slog.String("principal", shorten(who.Principal))
-	attributes := []any{source, "remote", who.Remote, "listener", who.Listener}
+	l.roster.noteLogin(who)
+	attributes := l.identify(who)
 	if who.Groups != nil {
 		attributes = append(attributes, "groups", shorten(strings.Join(who.Groups.Names(), ",")))
 	}
-	l.record(&l.logins, event{slog.LevelInfo, loggedIn, source.Value.String(), who.Listener, who.host()}, source.Key,
+	l.record(&l.logins, event{slog.LevelInfo, loggedIn, shorten(who.Principal), who.Listener, who.host()}, "principal",
 		attributes...)
 }
 
@@ -139,7 +183,7 @@ func (l *Log) Denied(who Client, request string, a access.Action, rule string) {
 	}
 	what := who.host() + " " + a.Operation.String() + " " + a.Type.String() + " " + shorten(a.Name)
 	l.record(&l.denials, event{slog.LevelWarn, denied, shorten(who.Principal), who.Listener, what}, "principal",
-		append(who.attributes(request, a), "rule", shorten(rule))...)
+		append(l.attributes(who, request, a), "rule", shorten(rule))...)
 }
 
 // Change is an administrative change.
@@ -163,7 +207,7 @@ func (l *Log) Changed(who Client, request string, c Change) {
 	if c.Unconfirmed {
 		result = "unknown"
 	}
-	l.changes.Info(changed, append(who.attributes(request, c.Action),
+	l.changes.Info(changed, append(l.attributes(who, request, c.Action),
 		"change", c.Text, "rule", shorten(c.Rule), "result", result)...)
 }
 

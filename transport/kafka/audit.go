@@ -12,6 +12,7 @@ import (
 func (k *connection) auditClient() audit.Client {
 	who := audit.Client{Listener: k.opts.Listener, Principal: k.principal, Remote: k.clientConn.Remote(), ID: k.clientID}
 	who.Groups = k.groups
+	who.Names = k.presence.names
 	if k.opts.direct != nil {
 		who.Listener = DirectListener
 	}

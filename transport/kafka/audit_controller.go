@@ -51,6 +51,8 @@ func (r *Request) auditControllerRequest(ask any) {
 		auditEach(m.Filters, false, r.auditACLFilter)
 	case *message.AlterSCRAMCredentials:
 		r.auditCredentials(m)
+	case *message.AlterBlock:
+		auditBlock(r, m)
 	case *message.AlterDelegationToken:
 		r.auditToken(m)
 	case *message.AlterClientQuotas:
@@ -152,6 +154,8 @@ func (r *Request) auditSettings(a message.AlterResource, replace bool) {
 		kind, name = kmsg.ACLResourceTypeTopic, a.Name
 	case message.ResourceGroup:
 		kind, name = kmsg.ACLResourceTypeGroup, a.Name
+	case message.ResourceBudget:
+		text = fmt.Sprintf("budget %s: %s", a.Name, text)
 	default:
 		text = fmt.Sprintf("%s %s: %s", access.Word(kmsg.ConfigResourceType(a.Kind)), cmp.Or(a.Name, "default"), text)
 	}

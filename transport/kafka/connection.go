@@ -68,7 +68,8 @@ type connection struct {
 	// login authenticates the client with SASL; nil on a listener without it.
 	login *auth.Authenticator
 	// owner is nil until the client has logged in with SASL.
-	owner *loginOwner
+	owner    *loginOwner
+	presence presence
 	// loginFailed is set once the audit log has the failure of a login.
 	loginFailed bool
 	// doubtedLogin has the users by which the client logged in without a lease; nil: there was one.
@@ -179,8 +180,10 @@ func (k *connection) Receive(c stage.Context) {
 	case stage.Started, *stage.Started:
 		if k.opts.direct != nil {
 			k.beginDirect(c)
-		} else if k.principal != anonymous { // the client has a certificate
-			k.opts.Audit.LoggedIn(k.auditClient())
+		}
+		// The client is direct, or has a certificate. If it is blocked, its first request is refused.
+		if k.principal != anonymous {
+			_ = k.presence.logIn(k, k.latestImage(c, nil), nil)
 		}
 	case *Frame:
 		k.enqueue(c, m)
@@ -306,7 +309,7 @@ func (k *connection) startRequest(c stage.Context, r *Request) bool {
 		k.clientID = r.clientID
 	}
 	probePeers(r)
-	err = cmp.Or(refused, err, k.checkOwner(img))
+	err = cmp.Or(refused, err, k.checkOwner(img), k.presence.check(k, img))
 	if err == nil && k.login != nil {
 		err = k.login.Admit(h.key, c.Now())
 	}
@@ -416,6 +419,7 @@ func (k *connection) flushResponses(c stage.Context) {
 func (k *connection) sendResponse(c stage.Context, r *Request) {
 	k.withholdFromDeleted(c, r)
 	k.withholdFromExpired(c, r)
+	k.presence.withhold(c, r)
 	if r.closeReason != nil {
 		k.opts.Metrics.Refused(r.Key)
 		if r.closeReason == auth.ErrExpired { // usual with clients that cannot authenticate again
@@ -487,6 +491,7 @@ func (k *connection) releaseAll(c stage.Context) {
 		return
 	}
 	k.closed = true
+	k.presence.close()
 	k.joined.send(k.clientConn)
 	k.clientConn.Close()
 	for _, r := range k.queue {

@@ -87,6 +87,13 @@ var ownCases = []ownCase{
 
 	{10500, "Action", `{"group":"g","action":"retry"}`, "lease"},
 	{10500, "", `{"later":1}`, ""},
+
+	{10700, "Set", `{"set":{"name":"ann"}}`, "alter lease"},
+	{10700, "Lift", `{"lift":"ann"}`, "alter lease"},
+	{10700, "List", `{"list":true}`, "describe lease"},
+	{10700, "Find", `{"find":"ann"}`, "describe lease"},
+	{10700, "Check", `{"check":{"principal":"User:ann"}}`, "lease"},
+	{10700, "", `{"later":1}`, ""},
 }
 
 var ownRights = map[string]struct {

@@ -133,4 +133,16 @@ var ownTags = []ownTag{
 			{name: anyQuery, needs: noNeeds, handle: refuseUnknown},
 		},
 	},
+	{
+		tag: protocol.BlocksTag, query: reflect.TypeFor[protocol.BlockQuery](), bytesMax: blockQueryBytesMax,
+		toDecode: noNeeds, refuse: refuseBlockQuery,
+		operations: []ownOperation{
+			{name: "Set", needs: toAlterCluster, handle: typed(onSetBlock)},
+			{name: "Lift", needs: toAlterCluster, handle: typed(onLiftBlock)},
+			{name: "List", needs: needs{right: kmsg.ACLOperationDescribe}, handle: typed(onListBlocks)},
+			{name: "Find", needs: needs{right: kmsg.ACLOperationDescribe, quiet: true}, handle: typed(onFindBlocked)},
+			{name: "Check", needs: leaseOnly, handle: typed(onCheckBlock)},
+			{name: anyQuery, needs: noNeeds, handle: refuseUnknown},
+		},
+	},
 }

@@ -111,14 +111,18 @@ func (k *connection) decideLogin(c stage.Context, r *Request, token []byte, resp
 	}
 	k.noteLoginStep(r.Image, c.Now())
 	answer, lifetime, failed := k.login.Step(&env, token)
-	if failed == nil {
-		if k.login.Authenticated() {
-			k.principal = k.login.Principal()
-			k.groups = k.login.Groups()
-			k.noteOwner(c, r.Image)
-			k.opts.Audit.LoggedIn(k.auditClient())
+	if failed == nil && k.login.Authenticated() {
+		k.principal = k.login.Principal()
+		k.groups = k.login.Groups()
+		k.noteOwner(c, r.Image)
+		if err := k.presence.logIn(k, r.Image, k.login.ReadableNames(token)); err != nil {
+			k.loginFailed = true // the audit log has it
+			failed = &auth.Failure{Text: err.Error()}
+		} else {
 			k.clientConn.Authenticated()
 		}
+	}
+	if failed == nil {
 		if refused := k.login.Refusal(); refused != nil { // many clients disconnect at this answer
 			k.logLoginFailure(refused.Reason)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/format/claim"
 	"github.com/troupe-broker/troupe/transport/audit"
+	"github.com/troupe-broker/troupe/transport/kafka/auth"
 )
 
 // A token with an unknown key waits for the keys to be read, as on Kafka's listeners.
@@ -37,6 +38,26 @@ func (c *checker) client(given Credentials, principal string) audit.Client {
 	return audit.Client{Listener: c.name, Principal: principal, Remote: given.Remote, ID: given.Agent}
 }
 
+// refuseBlocked refuses a client whose credentials are right if a block covers it. Otherwise it
+// makes the login end when one does.
+func (c *checker) refuseBlocked(l *Login, who audit.Client) error {
+	if err := c.audit.RefuseBlocked(c.image(), who); err != nil {
+		return Refusal(err.Error())
+	}
+	person := message.Person{Principal: who.Principal, Names: who.Names}
+	l.proofs = append(l.proofs, func() bool { return c.image().BlockOf(person) == nil })
+	return nil
+}
+
+// accept records a login whose credentials are right, unless a block covers it.
+func (c *checker) accept(l *Login, who audit.Client) error {
+	err := c.refuseBlocked(l, who)
+	if err == nil {
+		c.audit.LoggedIn(who)
+	}
+	return err
+}
+
 // byCertificate gives the login the principal of a certificate that the realm trusts.
 func (c *checker) byCertificate(l *Login, realm Realm, given Credentials) error {
 	principal, err := realm.Principal(given.Chain[0])
@@ -46,8 +67,7 @@ func (c *checker) byCertificate(l *Login, realm Realm, given Credentials) error 
 	}
 	l.Principal = principal
 	l.bindCertificate(realm, given.Chain)
-	c.audit.LoggedIn(c.client(given, principal))
-	return nil
+	return c.accept(l, c.client(given, principal))
 }
 
 // bindCertificate makes the login end when the realm no longer trusts the client's certificate.
@@ -86,8 +106,8 @@ func (c *checker) byToken(ctx context.Context, l *Login, realm Realm, given Cred
 	l.proofs = append(l.proofs, l.tokenProof(realm))
 	who := c.client(given, l.Principal)
 	who.Groups = l.Groups
-	c.audit.LoggedIn(who)
-	return nil
+	who.Names = auth.ReadableNames(given.Token, bearer.User)
+	return c.accept(l, who)
 }
 
 // tokenProof returns the function that reports whether the login's token gives its principal in a

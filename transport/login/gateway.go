@@ -52,7 +52,7 @@ func (g *Gateway) Identify(ctx context.Context, given Credentials) (*Login, erro
 	return g.proveAtPorts(&Login{Principal: Anonymous}, Credentials{}, nil), nil
 }
 
-// CheckPassword returns nil if the password is wrong, after
+// CheckPassword returns nil if the user is blocked, and if the password is wrong, after
 // connection.failed.authentication.delay.ms. The caller limits how often it asks.
 func (g *Gateway) CheckPassword(ctx context.Context, given Credentials) *Login {
 	img, delay, why := g.image(), time.Duration(0), "the client has no certificate"
@@ -68,7 +68,9 @@ func (g *Gateway) CheckPassword(ctx context.Context, given Credentials) *Login {
 		}
 		if hasPassword(realm) {
 			g.setUser(l, realm, img, given.User)
-			g.audit.LoggedIn(g.client(given, l.Principal))
+			if g.accept(l, g.client(given, l.Principal)) != nil {
+				return nil
+			}
 			return g.proveAtPorts(l, given, hasPassword)
 		}
 		delay, why = max(delay, realm.SASL.FailureDelay), string(ErrPassword)

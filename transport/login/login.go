@@ -73,7 +73,7 @@ type Login struct {
 	// token is empty and certificate is nil unless a realm has accepted them.
 	token       string
 	certificate *x509.Certificate
-	// proofs report whether the password, the token and the certificate still count.
+	// proofs report whether the credentials still count, and no block covers the principal.
 	proofs []func() bool
 }
 

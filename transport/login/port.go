@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/transport/audit"
 )
 
@@ -101,7 +102,7 @@ func (p *Port) byPassword(l *Login, user, password string, from netip.Addr, admi
 		}
 	}
 	p.setUser(l, p.realm, img, user)
-	return nil
+	return p.refuseBlocked(l, audit.Client{Listener: p.name, Principal: l.Principal, Remote: from.String()})
 }
 
 // prove reports whether a password is right, and remembers it if it is.
@@ -116,7 +117,9 @@ func (p *Port) prove(img *image.Image, user, password string, from netip.Addr) b
 		p.audit.LoginFailed(who, user, string(ErrPassword))
 		return false
 	}
-	p.audit.LoggedIn(who)
+	if img.BlockOf(message.Person{Principal: who.Principal}) == nil {
+		p.audit.LoggedIn(who)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.proven) >= provenMax {

@@ -85,7 +85,7 @@ func (d *door) serve() {
 	if d.webSocket != nil {
 		d.running.Go(d.acceptWebSockets)
 	}
-	if d.security.Policy != nil || d.security.Login != nil {
+	if d.security.Policy != nil || d.security.Login != nil || d.security.Principal != nil {
 		d.running.Go(d.recheckClients)
 	}
 }

@@ -165,6 +165,10 @@ func (g *gate) admit() bool {
 		g.session.Restrict(r, who.Client, randomText())
 	}
 	g.mu.Unlock()
+	if who.Principal != anonymous && g.direct == nil {
+		roster := g.door.security.Audit.Roster()
+		context.AfterFunc(g.open, roster.Connected(auditClient(who.Principal, g.RemoteAddr().String())))
+	}
 	g.admitted = true
 	g.hasSpoken.Store(len(read) > 0)
 	return g.filterInput(read) == nil

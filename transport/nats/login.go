@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/transport/audit"
 	"github.com/troupe-broker/troupe/transport/nats/rights"
 )
@@ -39,14 +40,16 @@ func (who *identity) lapsed(img *image.Image, now time.Time) string {
 		return "its session has lasted for connections.max.reauth.ms"
 	case who.user != "" && img != nil && keysOf(img, who.user) != who.keys:
 		return "its user is deleted or has a new password"
+	case img.BlockOf(message.Person{Principal: who.Principal}) != nil:
+		return "its user is blocked"
 	}
 	return ""
 }
 
 var (
 	errHandshake = errors.New("TLS handshake")
-	// errPassword ends a login that Security.Login has refused, and logged.
-	errPassword = errors.New("wrong user or password")
+	// errLogged ends a login whose refusal is in the audit log already.
+	errLogged = errors.New("the login is refused")
 )
 
 // auditClient returns whom a line of the audit log is about.
@@ -76,10 +79,7 @@ func (g *gate) login() (who identity, read []byte, err error) {
 	}
 	if security.Login == nil {
 		if certificate := g.certificate(); certificate != nil && security.Principal != nil {
-			who.Principal, err = security.Principal(certificate)
-			if err == nil {
-				security.Audit.LoggedIn(auditClient(who.Principal, g.RemoteAddr().String()))
-			}
+			who.Principal, err = g.principalOf(certificate)
 		}
 		if err == nil && g.door.mustHold(who.Principal) {
 			read, err = g.holdForLease(nil)
@@ -117,9 +117,24 @@ func (g *gate) login() (who identity, read []byte, err error) {
 		who.expires = time.Now().Add(security.SessionMax)
 	}
 	if !security.Login(user, password, who.Address) {
-		return who, nil, errPassword
+		return who, nil, errLogged
 	}
 	return who, read, nil
+}
+
+// principalOf returns the principal of a client's certificate, and records the login.
+func (g *gate) principalOf(certificate *x509.Certificate) (string, error) {
+	security := &g.door.security
+	principal, err := security.Principal(certificate)
+	if err != nil {
+		return principal, err
+	}
+	who := auditClient(principal, g.RemoteAddr().String())
+	if security.Audit.RefuseBlocked(g.door.metadata.image(), who) != nil {
+		return principal, errLogged
+	}
+	security.Audit.LoggedIn(who)
+	return principal, nil
 }
 
 // reject reports a failed login to the client, in the server's words, and to the log.
@@ -135,7 +150,7 @@ func (g *gate) reject(err error) {
 		log.HandshakeFailed(who, err)
 		return
 	}
-	if !errors.Is(err, errPassword) {
+	if !errors.Is(err, errLogged) {
 		log.LoginFailed(who, g.certificateName(), err.Error())
 	}
 	text := "Authorization Violation"

@@ -12,6 +12,8 @@ import (
 	"github.com/troupe-broker/troupe/apps/callers"
 	"github.com/troupe-broker/troupe/apps/console"
 	"github.com/troupe-broker/troupe/apps/console/connectors"
+	"github.com/troupe-broker/troupe/internal/client/blocks"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/transport/audit"
 )
 
@@ -32,6 +34,7 @@ type Cluster struct {
 
 	// isPersonal is set by LogInAsPerson.
 	isPersonal bool
+	blocked    blocks.Cache
 }
 
 // HasOwnLogin reports whether the settings have any proof of who the operator is.
@@ -77,4 +80,14 @@ func (c *Cluster) CheckPassword(r *http.Request, user, password string) (*consol
 	who.Principal = "User:" + user
 	c.Audit.LoggedIn(who)
 	return &console.Login{Principal: who.Principal, IsValid: login.IsValid, Open: (&userLogin{login, c}).open}, nil
+}
+
+// WatchBlock implements console.BlockingCluster.
+func (c *Cluster) WatchBlock(who protocol.Visitor, token func(context.Context) (string, error)) blocks.Watch {
+	return blocks.Watch{Cache: &c.blocked, Key: who.Principal, Ask: func(ctx context.Context) (bool, error) {
+		if c.isPersonal {
+			return c.Brokers.WithTokens(token).IsBlocked(ctx, who)
+		}
+		return c.Brokers.Operator.IsBlocked(ctx, who)
+	}}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -39,6 +40,10 @@ func MetadataOf(img *image.Image, layers setting.Layers) *Metadata {
 	for a := range img.ACLs() {
 		m.Saved.ACLs = append(m.Saved.ACLs, backup.ACL{ResourceType: int8(a.ResourceType), Pattern: int8(a.Pattern), Name: a.Name,
 			Principal: a.Principal, Host: a.Host, Operation: int8(a.Operation), Permission: int8(a.Permission)})
+	}
+	for b := range img.Blocks() {
+		m.Saved.Blocks = append(m.Saved.Blocks, backup.Block{Name: b.Name, Principals: b.Principals, Reason: b.Reason,
+			By: b.By, At: time.UnixMilli(b.Millis).UTC()})
 	}
 	for q := range img.Quotas() {
 		entity := map[string]*string{}

@@ -122,6 +122,9 @@ func (s *Server) admit(r *request) (err error) {
 	}
 	var granted rights
 	r.user, granted, err = s.identify(r.Request)
+	if err == nil {
+		err = s.refuseBlocked(r.user)
+	}
 	switch {
 	case err != nil:
 		return err

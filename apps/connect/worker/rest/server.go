@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-broker/troupe/internal/client/blocks"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 )
 
@@ -45,7 +46,8 @@ type Server struct {
 	host  string
 	hosts []string
 	// logins is nil if the server takes no passwords.
-	logins *logins
+	logins  *logins
+	blocked blocks.Cache
 
 	worker         *worker.Worker
 	routes         []route

@@ -1,0 +1,37 @@
+package auth
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/troupe-broker/troupe/internal/format/claim"
+)
+
+// nameClaims have a person's readable names, the best first.
+var nameClaims = []string{"preferred_username", "username", "email", "upn"}
+
+// nameBytesMax is the longest readable name, and the longest user who can have one.
+const nameBytesMax = 256
+
+// ReadableNames returns the names besides user in a token that has been verified.
+func ReadableNames(token, user string) (names []string) {
+	claims := claim.Unverified(token)
+	for _, key := range nameClaims {
+		name, _ := claims[key].(string)
+		isUsable := name != "" && max(len(name), len(user)) <= nameBytesMax && !strings.ContainsFunc(name, unicode.IsControl)
+		if isUsable && name != user && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// ReadableNames returns those in the message with which the client has just logged in.
+func (a *Authenticator) ReadableNames(message []byte) []string {
+	if a.userMechanism != oauthBearer {
+		return nil
+	}
+	_, token, _ := parseBearer(message) // Step has accepted it
+	return ReadableNames(token, a.user)
+}
