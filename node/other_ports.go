@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/transport/audit"
 	"github.com/troupe-broker/troupe/transport/http"
 	"github.com/troupe-broker/troupe/transport/kafka/auth"
 	"github.com/troupe-broker/troupe/transport/login"
@@ -146,6 +147,11 @@ func (n *Node) httpSecurity() http.Security {
 		s.Login = logins.CheckOperator(policy)
 		if port.realm().TakesTokens() {
 			s.Token = logins.CheckOperatorToken(policy)
+		}
+	} else if port.tls != nil {
+		s.RefuseBlocked = func(r *nethttp.Request) error {
+			who := audit.Client{Listener: port.Name, Principal: n.httpClient(r).Principal, Remote: r.RemoteAddr}
+			return n.audit.RefuseBlocked(n.currentImage(), who)
 		}
 	}
 	return s

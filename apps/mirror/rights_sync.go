@@ -90,6 +90,9 @@ func (s *rightsSync) readRights(ctx context.Context) (*sourceRights, error) {
 			return nil, err
 		}
 	}
+	if isRunning && l.hasCuts && !l.SkipACLs && !errors.Is(r.aclsErr, kerr.ClusterAuthorizationFailed) {
+		l.report(ctx, "blocks are not copied", s.copyBlocks(ctx, img))
+	}
 	r.usersErr = s.listUsers(ctx, &r)
 	if isRunning && l.CopyUsers {
 		r.copyErr = s.copyAccounts(ctx, &r)

@@ -129,8 +129,7 @@ func startWithLogins(t *testing.T) loginSite {
 	n := start(t, append(settings, "sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN,OAUTHBEARER",
 		"listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule "+
 			fmt.Sprintf(`required user_ann=%q user_bob=%[1]q;`, password),
-		"listener.name.nats.sasl.enabled.mechanisms=SCRAM-SHA-512", "nats.security.protocol=SASL_PLAINTEXT",
-		"listener.name.http.sasl.enabled.mechanisms=SCRAM-SHA-512", "http.security.protocol=SASL_PLAINTEXT",
+		"listener.name.http.sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER", "http.security.protocol=SASL_PLAINTEXT",
 		"delegation.token.secret.key=a-secret-of-the-test", "super.users=User:root;User:ann;User:bob")...)
 	n.setPassword("ann", password)
 	n.setPassword("bob", password)
@@ -182,6 +181,7 @@ func (s loginSite) entrances() []entrance {
 		{"the registry", "a password", basic(registry)},
 		{"the registry", "an OAuth token", bearer(registry)},
 		{"the metrics", "a password", basic(own + "/metrics")},
+		{"the metrics", "an OAuth token", bearer(own + "/metrics")},
 		{"the proxy", "a password", basic(proxy)},
 		{"the proxy", "an OAuth token", bearer(proxy)},
 		{"a worker", "a Kafka password", basic(byKafka)},

@@ -150,3 +150,17 @@ func TestEveryNodeKnowsTheNameAndAppliesTheBlock(t *testing.T) {
 		t.Error("a node serves ann after the command has ended")
 	}
 }
+
+func TestAMirrorCopiesAndLiftsBlocks(t *testing.T) {
+	t.Parallel()
+	primary, standby := start(t), start(t)
+	primary.createTopics("orders")
+	primary.troupe("user block ann --in-advance")
+	standby.troupe("user block bob --in-advance")
+	standby.troupe("mirror create main --from " + primary.Addr + " --from-config " + file(t,
+		"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=root\nsasl.password="+password))
+	wait.Until(t, patience, "the standby refuses ann", func() bool { return !standby.accepts(standby.tokenOf("ann")) })
+	primary.troupe("user unblock ann")
+	wait.Until(t, patience, "the standby accepts ann", func() bool { return standby.accepts(standby.tokenOf("ann")) })
+	standby.troupe("user blocks", "bob", "!ann")
+}

@@ -17,6 +17,9 @@ type Security struct {
 	Login func(user, password string, from netip.Addr) bool
 	// Token checks the bearer token of a request, in place of Login. nil: tokens do not count.
 	Token func(*http.Request) bool
+	// RefuseBlocked returns an error if a certificate is the login, and its user is blocked. It may be
+	// nil.
+	RefuseBlocked func(*http.Request) error
 	// Watch has end called once the certificate of a connection no longer counts, unless stop was
 	// called. nil: certificates count for ever.
 	Watch func(c *tls.Conn, end func()) (stop func())
@@ -71,6 +74,12 @@ func (s *Security) protect(next http.Handler) http.Handler {
 			w.Header().Set("WWW-Authenticate", `Basic realm="troupe", charset="UTF-8"`)
 			writeText(w, http.StatusUnauthorized, "log in with a user who may describe the cluster")
 			return
+		}
+		if s.RefuseBlocked != nil {
+			if err := s.RefuseBlocked(r); err != nil {
+				writeText(w, http.StatusForbidden, err.Error())
+				return
+			}
 		}
 		next.ServeHTTP(w, r)
 	})
