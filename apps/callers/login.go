@@ -22,8 +22,8 @@ import (
 const (
 	// CheckTimeout is how long a broker may take for a handshake or a login.
 	CheckTimeout = 5 * time.Second
-	// recheckInterval is how often a login in use is tried again, so that a block, a deletion or a new
-	// password ends its session.
+	// recheckInterval is how often a login in use is tried again, so that a block, a deletion or a
+	// new password ends its session.
 	recheckInterval = blocks.Interval
 )
 

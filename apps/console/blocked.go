@@ -12,8 +12,8 @@ import (
 
 // BlockingCluster is a Cluster that can find out whether somebody with single sign-on is blocked.
 type BlockingCluster interface {
-	// WatchBlock asks with the person's own token if people log in as themselves, and otherwise as the
-	// service user.
+	// WatchBlock asks with the person's own token if people log in as themselves, and otherwise as
+	// the service user.
 	WatchBlock(who protocol.Visitor, token func(context.Context) (string, error)) blocks.Watch
 }
 

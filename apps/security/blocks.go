@@ -52,8 +52,8 @@ type Reached struct {
 	Name      string `json:"name,omitempty"`
 	// KnownBy lists where the cluster stores the principal, such as "password" or "ACL".
 	KnownBy []string `json:"known_by,omitempty"`
-	// Logins has the listeners at which it has logged in since the nodes started, each with the number
-	// of connections that were open.
+	// Logins has the listeners at which it has logged in since the nodes started, each with the
+	// number of connections that were open.
 	Logins    map[string]int `json:"logins,omitempty"`
 	LastLogin time.Time      `json:"last_login,omitzero"`
 }

@@ -16,7 +16,8 @@ func newUser() *cobra.Command {
   troupe user list
   troupe user password anna --new-password-file anna.txt
   troupe user delete anna`,
-		newUserAdd(), newUserList(), newUserPassword(), newUserDelete(), newUserBlock(), newUserUnblock(), newUserBlocks())
+		newUserAdd(), newUserList(), newUserPassword(), newUserDelete(),
+		newUserBlock(), newUserUnblock(), newUserBlocks())
 }
 
 func newUserList() *cobra.Command {

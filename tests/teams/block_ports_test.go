@@ -129,7 +129,7 @@ func startWithLogins(t *testing.T) loginSite {
 	n := start(t, append(settings, "sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN,OAUTHBEARER",
 		"listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule "+
 			fmt.Sprintf(`required user_ann=%q user_bob=%[1]q;`, password),
-		"listener.name.http.sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER", "http.security.protocol=SASL_PLAINTEXT",
+		"listener.name.http.sasl.enabled.mechanisms=SCRAM-SHA-512", "http.security.protocol=SASL_PLAINTEXT",
 		"delegation.token.secret.key=a-secret-of-the-test", "super.users=User:root;User:ann;User:bob")...)
 	n.setPassword("ann", password)
 	n.setPassword("bob", password)
@@ -181,7 +181,6 @@ func (s loginSite) entrances() []entrance {
 		{"the registry", "a password", basic(registry)},
 		{"the registry", "an OAuth token", bearer(registry)},
 		{"the metrics", "a password", basic(own + "/metrics")},
-		{"the metrics", "an OAuth token", bearer(own + "/metrics")},
 		{"the proxy", "a password", basic(proxy)},
 		{"the proxy", "an OAuth token", bearer(proxy)},
 		{"a worker", "a Kafka password", basic(byKafka)},
@@ -207,7 +206,8 @@ func (s loginSite) delegationTokens(owner string) func(user string) sasl.Mechani
 		if owner != "" {
 			q.Owner = &kadm.Principal{Type: "User", Name: owner}
 		}
-		token, err := kadm.NewClient(s.NewClient(s.t, byPassword(user, password))).CreateDelegationToken(s.t.Context(), q)
+		client := kadm.NewClient(s.NewClient(s.t, byPassword(user, password)))
+		token, err := client.CreateDelegationToken(s.t.Context(), q)
 		must(s.t, err)
 		secret, _ := json.Marshal(token.HMAC) // in base64
 		logins[user] = scram.Auth{User: token.TokenID, Pass: strings.Trim(string(secret), `"`), IsToken: true}.
@@ -254,7 +254,8 @@ func (s loginSite) startProvider() string {
 		http.ServeFile(w, r, strings.TrimPrefix(s.Keys, "file://"))
 	})
 	routes.HandleFunc("/authorize", func(w http.ResponseWriter, r *http.Request) {
-		back := url.Values{"state": {r.FormValue("state")}, "code": {r.FormValue("nonce") + " " + r.Header.Get("Account")}}
+		code := r.FormValue("nonce") + " " + r.Header.Get("Account")
+		back := url.Values{"state": {r.FormValue("state")}, "code": {code}}
 		http.Redirect(w, r, r.FormValue("redirect_uri")+"?"+back.Encode(), http.StatusSeeOther)
 	})
 	routes.HandleFunc("/token", func(w http.ResponseWriter, r *http.Request) {

@@ -26,7 +26,8 @@ func (n *node) accepts(token string) bool {
 // as runs a command as a user with a password, and checks its output as troupe does.
 func (n *node) as(user, line string, want ...string) {
 	n.t.Helper()
-	expect(n.t, n.run("", append(strings.Fields(line), "--user", user, "--password-file", file(n.t, password))...), want...)
+	args := append(strings.Fields(line), "--user", user, "--password-file", file(n.t, password))
+	expect(n.t, n.run("", args...), want...)
 }
 
 func TestABlockFindsAPersonByAReadableName(t *testing.T) {

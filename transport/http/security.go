@@ -17,8 +17,8 @@ type Security struct {
 	Login func(user, password string, from netip.Addr) bool
 	// Token checks the bearer token of a request, in place of Login. nil: tokens do not count.
 	Token func(*http.Request) bool
-	// RefuseBlocked returns an error if a certificate is the login, and its user is blocked. It may be
-	// nil.
+	// RefuseBlocked returns an error if a certificate is the login, and its user is blocked. It may
+	// be nil.
 	RefuseBlocked func(*http.Request) error
 	// Watch has end called once the certificate of a connection no longer counts, unless stop was
 	// called. nil: certificates count for ever.

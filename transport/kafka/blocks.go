@@ -144,7 +144,8 @@ func onFindBlocked(q ownRequest, c stage.Context, query *protocol.BlockQuery) {
 		}
 		return reply
 	}
-	q.Offload(c, time.Millisecond, search, func(c stage.Context, reply any) { q.envelope.respondLarge(c, q.Request, reply) })
+	respond := func(c stage.Context, reply any) { q.envelope.respondLarge(c, q.Request, reply) }
+	q.Offload(c, time.Millisecond, search, respond)
 }
 
 // storedPrincipals returns every principal that the metadata or the settings name, with the place.

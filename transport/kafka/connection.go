@@ -181,7 +181,7 @@ func (k *connection) Receive(c stage.Context) {
 		if k.opts.direct != nil {
 			k.beginDirect(c)
 		}
-		// The client is direct, or has a certificate. If it is blocked, its first request is refused.
+		// The client is direct, or has a certificate. A block refuses its first request.
 		if k.principal != anonymous {
 			_ = k.presence.logIn(k, k.latestImage(c, nil), nil)
 		}

@@ -19,7 +19,8 @@ func ReadableNames(token, user string) (names []string) {
 	claims := claim.Unverified(token)
 	for _, key := range nameClaims {
 		name, _ := claims[key].(string)
-		isUsable := name != "" && max(len(name), len(user)) <= nameBytesMax && !strings.ContainsFunc(name, unicode.IsControl)
+		isUsable := name != "" && max(len(name), len(user)) <= nameBytesMax &&
+			!strings.ContainsFunc(name, unicode.IsControl)
 		if isUsable && name != user && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
