@@ -17,8 +17,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/troupe-broker/troupe/internal/client/blocks"
 	"github.com/troupe-broker/troupe/internal/client/clientconfig"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/sdk"
 )
 
@@ -159,6 +161,8 @@ func refusalRemedy(client *kgo.Client, err error) (remedy string, certain bool) 
 	case clientconfig.LacksSecret(err):
 		// A source of keys may return too.
 		return "this machine cannot prepare the login", false
+	case blocks.IsRefusal(err):
+		return "this user " + protocol.BlockedText, true
 	case errors.Is(err, kerr.SaslAuthenticationFailed) && slices.ContainsFunc(mechanisms, clientconfig.IsIAM):
 		return "the broker has refused the IAM login: check the AWS identity, the region, " +
 			"and that a policy allows kafka-cluster:Connect", true

@@ -61,7 +61,7 @@ func TestABlockFindsAPersonByAReadableName(t *testing.T) {
 	n.AwaitLog(`change="block Ann@example.com: left"`)
 	n.troupe("acl test "+idOf("ann")+" read topic orders", "no", "the user is blocked", "failed")
 	n.troupe("user blocks", "Ann@example.com", "User:"+idOf("ann"), "User:root", "left")
-	expect(t, n.run("", "topic", "list", "--token-file", file(t, n.tokenOf("ann"))), "(ann) is blocked", "failed")
+	expect(t, n.run("", "topic", "list", "--token-file", file(t, n.tokenOf("ann"))), "is blocked", "failed")
 	if n.accepts(n.Token(idOf("ann"))) {
 		t.Error("a token without the names is accepted")
 	}
@@ -99,7 +99,7 @@ func TestWhoMayBlockWhom(t *testing.T) {
 	n.troupe("user block root", "another operator", "failed")
 	n.troupe("user block ANONYMOUS --in-advance", "without a login", "failed")
 	n.troupe("user block boss")
-	n.as("boss", "user unblock boss", "User:boss is blocked", "failed")
+	n.as("boss", "user unblock boss", "is blocked", "failed")
 	n.as("operator", "user unblock boss", "only a super user", "failed")
 	n.as("operator", "user block ann", "User:ann", "password")
 	n.as("operator", "user unblock ann")
@@ -114,7 +114,8 @@ func TestABlockOutlastsApplyRestartAndRestore(t *testing.T) {
 	}
 	n.troupe("user block ann --reason left")
 	listed := n.troupe("user blocks --json")
-	n.troupe("apply --prune --scope * --yes -f " + file(t, "topics:\n  - name: orders\n"))
+	expect(t, n.run("topics:\n  - name: orders\n", "apply", "-f", "-", "--prune", "--scope", "*", "--yes",
+		"--user", "root", "--password-file", file(t, password)))
 	n.restart()
 	n.troupe("user blocks --json", listed)
 	n.troupe("backup create " + backups)
