@@ -90,7 +90,8 @@ func (s *rightsSync) readRights(ctx context.Context) (*sourceRights, error) {
 			return nil, err
 		}
 	}
-	if isRunning && l.hasCuts && !l.SkipACLs && !errors.Is(r.aclsErr, kerr.ClusterAuthorizationFailed) {
+	copiesAccess := !l.SkipACLs || l.CopyUsers
+	if isRunning && l.hasCuts && copiesAccess && !errors.Is(r.aclsErr, kerr.ClusterAuthorizationFailed) {
 		l.report(ctx, "blocks are not copied", s.copyBlocks(ctx, img))
 	}
 	r.usersErr = s.listUsers(ctx, &r)
