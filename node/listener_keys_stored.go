@@ -64,8 +64,8 @@ func (s *storedKeys) find(url string, now time.Time) []byte {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if one := s.byURL[url]; !one.isExpired(now) {
-		return one.Content
+	if last := s.byURL[url]; !last.isExpired(now) {
+		return last.Content
 	}
 	return nil
 }
@@ -82,7 +82,7 @@ func (s *storedKeys) save(url string, content []byte, now time.Time) {
 	}
 	next := map[string]storedJWKS{}
 	maps.Copy(next, s.byURL)
-	maps.DeleteFunc(next, func(_ string, one storedJWKS) bool { return one.isExpired(now) })
+	maps.DeleteFunc(next, func(_ string, keys storedJWKS) bool { return keys.isExpired(now) })
 	next[url] = storedJWKS{now, content}
 	encoded, err := json.Marshal(next)
 	if err == nil {

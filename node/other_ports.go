@@ -70,7 +70,8 @@ func (c *Config) readNATSPort(l setting.Layers) error {
 	if err := c.securePort(l, port, model); err != nil {
 		return err
 	}
-	if leaf := l.Text("nats.leaf.listener"); leaf != "" && (port.Protocol != "PLAINTEXT" || access.NewPolicy(l) != nil) {
+	leaf := l.Text("nats.leaf.listener")
+	if leaf != "" && (port.Protocol != "PLAINTEXT" || access.NewPolicy(l) != nil) {
 		return fmt.Errorf("nats.leaf.listener=%s: leaf nodes do not log in, and could do everything: "+
 			"leave it out, or set nats.security.protocol=PLAINTEXT and leave out authorizer.class.name", leaf)
 	}
@@ -80,7 +81,7 @@ func (c *Config) readNATSPort(l setting.Layers) error {
 // strictestListener returns the first listener that authenticates and encrypts, or else the first
 // that authenticates, or else the first.
 func strictestListener(all []Listener) Listener {
-	i := slices.IndexFunc(all, func(one Listener) bool { return one.authenticates() && one.tls != nil })
+	i := slices.IndexFunc(all, func(l Listener) bool { return l.authenticates() && l.tls != nil })
 	if i < 0 {
 		i = slices.IndexFunc(all, Listener.authenticates)
 	}
@@ -91,8 +92,8 @@ func strictestListener(all []Listener) Listener {
 // If every login needs a token, it returns the strictest listener and false.
 func natsModel(all []Listener) (model Listener, isUsable bool) {
 	strictest := strictestListener(all)
-	usable := slices.DeleteFunc(slices.Clone(all), func(one Listener) bool {
-		return one.sasl != nil && !one.sasl.TakesPasswords()
+	usable := slices.DeleteFunc(slices.Clone(all), func(l Listener) bool {
+		return l.sasl != nil && !l.sasl.TakesPasswords()
 	})
 	if strictest.authenticates() && !slices.ContainsFunc(usable, Listener.authenticates) {
 		return strictest, false
@@ -117,9 +118,9 @@ func (c *Config) securePort(l setting.Layers, port *Listener, model Listener) er
 	port.Protocol = model.Protocol
 	port.sasl = model.sasl
 	port.tls = model.tls
-	isNamesake := slices.ContainsFunc(c.Listeners, func(one Listener) bool { return one.Name == port.Name })
-	if isNamesake || (port.passwordsOnly && model.Protocol == "PLAINTEXT") { // see checkListenerSetting
-		return nil
+	isNamesake := slices.ContainsFunc(c.Listeners, func(other Listener) bool { return other.Name == port.Name })
+	if isNamesake || (port.passwordsOnly && model.Protocol == "PLAINTEXT") {
+		return nil // see checkListenerSetting
 	}
 	for _, name := range c.Values.Names() {
 		if strings.EqualFold(setting.ParseListenerSetting(name).Listener, port.Name) {

@@ -236,17 +236,18 @@ func TestTopicsOfTheVariable(t *testing.T) {
 
 func TestProductionImageRefusesToIgnoreVolumesAndLogins(t *testing.T) {
 	const jaas = "/opt/bitnami/kafka/config/kafka_jaas.conf"
+	const names = "KAFKA_OPTS=-Djava.security.auth.login.config=" + jaas
 	for s, want := range map[service]struct {
 		refusal string
 		notes   int
 	}{
-		{mounts: "/var/lib/troupe /tmp", env: zooKeeper}: {},
-		{mounts: "/var/lib/troupe /bitnami"}:             {refusal: "the volume at /bitnami would stay empty"},
-		{files: jaas + "="}:                              {refusal: jaas + " is not read"},
-		{files: jaas + "=", env: "KAFKA_OPTS=-Djava.security.auth.login.config=" + jaas}: {},
-		{files: "/etc/kafka/" + saslFile}:                                                {refusal: "logins would not apply"},
-		{env: "KAFKA_CREATE_TOPICS=a:1:1 KAFKA_ADVERTISED_HOST_NAME=h"}:                  {notes: 2},
-		{env: zooKeeper + "KAFKA_BROKER_ID=3"}:                                           {notes: 1},
+		{mounts: "/var/lib/troupe /tmp", env: zooKeeper}:                {},
+		{mounts: "/var/lib/troupe /bitnami"}:                            {refusal: "/bitnami would stay empty"},
+		{files: jaas + "="}:                                             {refusal: jaas + " is not read"},
+		{files: jaas + "=", env: names}:                                 {},
+		{files: "/etc/kafka/" + saslFile}:                               {refusal: "logins would not apply"},
+		{env: "KAFKA_CREATE_TOPICS=a:1:1 KAFKA_ADVERTISED_HOST_NAME=h"}: {notes: 2},
+		{env: zooKeeper + "KAFKA_BROKER_ID=3"}:                          {notes: 1},
 	} {
 		c, config := s.create(t), &node.Config{Data: "/var/lib/troupe/troupe-data"}
 		err := c.check(config, node.Sources{Env: c.environ()})

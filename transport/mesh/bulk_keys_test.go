@@ -21,7 +21,10 @@ func openTapped(t *testing.T, o Options) (*testNode, *syncBuilder) {
 		t.Fatal(err)
 	}
 	var copies sync.WaitGroup
-	t.Cleanup(func() { tap.Close(); copies.Wait() })
+	t.Cleanup(func() {
+		tap.Close()
+		copies.Wait()
+	})
 	o.Bulk.Advertise = tap.Addr().String()
 	node, seen := open(t, o), new(syncBuilder)
 	copies.Go(func() {
@@ -35,8 +38,14 @@ func openTapped(t *testing.T, o Options) (*testNode, *syncBuilder) {
 				from.Close()
 				return
 			}
-			copies.Go(func() { io.Copy(to, io.TeeReader(from, seen)); to.Close() })
-			copies.Go(func() { io.Copy(from, to); from.Close() })
+			copies.Go(func() {
+				io.Copy(to, io.TeeReader(from, seen))
+				to.Close()
+			})
+			copies.Go(func() {
+				io.Copy(from, to)
+				from.Close()
+			})
 		}
 	})
 	return node, seen
