@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/coordinator/txn"
 	"github.com/troupe-broker/troupe/actors/disk"
 	"github.com/troupe-broker/troupe/actors/jetstream"
+	"github.com/troupe-broker/troupe/actors/jetstream/author"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/restart"
 	"github.com/troupe-broker/troupe/actors/message/setting"
@@ -194,7 +195,7 @@ func (p *Parts) newStream(l setting.Layers) func(message.PartitionID) func() sta
 			SubjectBytes:        int(l.Number("nats.subjects.memory.bytes")),
 			SubjectsFollowLimit: l.FollowsLimit("nats.subjects.memory.bytes"),
 			Memory:              p.Usage.StreamIndexes, Unacked: p.Usage.NATSUnacked, Validator: p.Validator,
-			Traffic: p.Usage.Traffic, Policy: access.NewPolicy(l)})
+			Traffic: p.Usage.Traffic, Authors: author.Checker{Policy: access.NewPolicy(l)}})
 	}
 }
 

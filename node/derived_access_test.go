@@ -146,7 +146,8 @@ func TestSchedulesRunWithTheRightsOfTheirAuthors(t *testing.T) {
 		jetstream.StreamConfig{Name: "s", Subjects: []string{"s.>"}, AllowMsgSchedules: true}))
 	schedule := func(by jetstream.JetStream, name string) {
 		must[*jetstream.PubAck](t)(by.PublishMsg(t.Context(), &nats.Msg{Subject: "s.plan." + name, Header: nats.Header{
-			"Nats-Schedule": {"@every 1s"}, "Nats-Schedule-Target": {"s." + name}, "Nats-Schedule-Author": {"User:admin"}}}))
+			"Nats-Schedule": {"@every 1s"}, "Nats-Schedule-Target": {"s." + name},
+			"Nats-Schedule-Author": {"User:admin"}}}))
 	}
 	schedule(anna, "nats")
 	schedule(anna, "kept")
@@ -156,7 +157,7 @@ func TestSchedulesRunWithTheRightsOfTheirAuthors(t *testing.T) {
 			{Key: "Nats-Schedule", Value: []byte("@every 1s")}, {Key: "Nats-Schedule-Target", Value: []byte("s.kafka")},
 			{Key: "Nats-Schedule-Author", Value: []byte(author)}}}
 		err := producer.ProduceSync(t.Context(), r).FirstErr()
-		if errors.Is(err, kerr.PolicyViolation) == (author == "User:anna") {
+		if errors.Is(err, kerr.InvalidRecord) == (author == "User:anna") {
 			t.Fatalf("a record with the author %q gives %v", author, err)
 		}
 	}
@@ -165,7 +166,8 @@ func TestSchedulesRunWithTheRightsOfTheirAuthors(t *testing.T) {
 			State.Subjects["s."+name]
 	}
 	awaitRuns := func(name string, more uint64) {
-		for want, end := runs(name)+more, time.Now().Add(time.Minute); runs(name) < want; time.Sleep(20 * time.Millisecond) {
+		want := runs(name) + more
+		for end := time.Now().Add(time.Minute); runs(name) < want; time.Sleep(20 * time.Millisecond) {
 			if time.Now().After(end) {
 				t.Fatalf("the schedule %s does not run", name)
 			}

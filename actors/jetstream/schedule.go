@@ -52,7 +52,7 @@ func (s *Stream) authorMayRun(c stage.Context, plan *Record) bool {
 	}
 	run := author.Schedule{Author: plan.headerValue(author.Header), Topic: s.replica.leadership.TopicName,
 		Target: plan.headerValue(server.JSScheduleTarget), Source: plan.headerValue(server.JSScheduleSource)}
-	mayRun := run.MayRun(s.options.Policy, img)
+	mayRun := s.options.Authors.MayRun(img, run)
 	if !mayRun && !c.Now().Before(s.carried.scheduleWarnAt) {
 		s.carried.scheduleWarnAt = c.Now().Add(scheduleWarnInterval)
 		c.Log().Warn("schedule paused, its author has lost access", "topic", run.Topic, "subject", plan.Subject,

@@ -5,7 +5,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/jetstream/author"
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/jetstream/consumer"
 	"github.com/troupe-broker/troupe/actors/jetstream/content"
@@ -37,8 +37,8 @@ type Options struct {
 	Traffic *ledger.Traffic
 	// Validator checks messages against schemas. Only topics that ask for that need it.
 	Validator *validation.Validator
-	// Policy decides on the authors of schedules; nil: there is no access control.
-	Policy *access.Policy
+	// Authors decides whether the author of a schedule still has its rights.
+	Authors author.Checker
 }
 
 // carried is what outlives a failure of a stream's actor.

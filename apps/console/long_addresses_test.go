@@ -14,7 +14,8 @@ func TestALoginKeepsALongAddressOrAtLeastItsPage(t *testing.T) {
 	}
 	var long longAddresses
 	long.keep("own", address)
-	if long.complete("own", short) != address || long.complete("other", short) != short || long.complete("own", "") != "" {
+	if long.complete("own", short) != address || long.complete("other", short) != short ||
+		long.complete("own", "") != "" {
 		t.Error("the address is not returned to its own attempt alone")
 	}
 	for i := range longAddressesMax {

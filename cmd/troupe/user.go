@@ -131,6 +131,6 @@ For a name without a password in the cluster, such as that of a certificate, the
 		}),
 	}
 	b.flag(c)
-	c.Flags().BoolVar(&keepsACLs, "keep-acls", false, "keep the ACLs, for a user who goes on with a certificate or OAuth")
+	c.Flags().BoolVar(&keepsACLs, "keep-acls", false, "keep the ACLs, for a user who moves to a certificate or OAuth")
 	return c
 }

@@ -183,6 +183,6 @@ func (r *streamRules) checkAuthor(headers record.Headers) *record.ProduceError {
 	if missing == "" {
 		return nil
 	}
-	return &record.ProduceError{Code: int16(message.PolicyViolation),
+	return &record.ProduceError{Code: int16(message.InvalidRecord),
 		Message: "a schedule runs with the rights of its author: give the record the header " + missing}
 }

@@ -24,7 +24,7 @@ type pattern struct {
 type sight struct {
 	// isKnown is false until the member's first heartbeat after a replay.
 	isKnown bool
-	// visible and rights are from the member's last heartbeat. visible is nil without access control.
+	// visible and rights are from the last heartbeat. visible is nil without access control.
 	visible func(topic string) bool
 	rights  any
 	// hidden are the matches that are never assigned to the member, ascending.

@@ -31,6 +31,30 @@ func Encode(img *image.Image, who access.Client) string {
 	return url.PathEscape(who.Principal) + "?" + details.Encode()
 }
 
+// Required returns the shortest value of the header that decides as Encode's does now. It is the
+// principal alone, unless groups, the address or an earlier deletion of the name matter.
+func Required(img *image.Image, who access.Client) string {
+	isPlain := who.Groups == nil && !isDeleted(img, who.Principal)
+	for rule := range img.ACLs() {
+		isPlain = isPlain && (rule.Host == "*" || (rule.Principal != who.Principal && rule.Principal != "User:*"))
+	}
+	if isPlain {
+		return url.PathEscape(who.Principal)
+	}
+	return Encode(img, who)
+}
+
+func isDeleted(img *image.Image, principal string) bool {
+	name := strings.TrimPrefix(principal, "User:")
+	return img.WasDeleted(name) && !img.User(name).Exists
+}
+
+// Checker decides on the runs of schedules.
+type Checker struct {
+	// Policy is nil without access control.
+	Policy *access.Policy
+}
+
 // Schedule is what a run does. Source is empty if it copies no other message.
 type Schedule struct {
 	// Author is the value of Header.
@@ -40,21 +64,22 @@ type Schedule struct {
 
 // MayRun reports whether the author could publish the schedule now. A deleted user could not, even
 // if rules for all users would allow it.
-func (s Schedule) MayRun(policy *access.Policy, img *image.Image) bool {
+func (c Checker) MayRun(img *image.Image, s Schedule) bool {
 	if s.Author == "" {
 		return true
 	}
 	// What cannot be parsed stands for a user without a name, address or groups.
-	name, query, _ := strings.Cut(s.Author, "?")
+	name, query, hasDetails := strings.Cut(s.Author, "?")
 	principal, _ := url.PathUnescape(name)
 	details, _ := url.ParseQuery(query)
 	address, _ := netip.ParseAddr(details.Get("host"))
-	if policy != nil && details.Has("stored") && !img.User(strings.TrimPrefix(principal, "User:")).Exists {
+	isGone := details.Has("stored") && !img.User(strings.TrimPrefix(principal, "User:")).Exists
+	if c.Policy != nil && (isGone || (!hasDetails && isDeleted(img, principal))) {
 		return false
 	}
 	who := access.Client{Principal: principal, Address: address, Groups: access.NewGroups(details["group"])}
-	return s.allows(policy, img, who, kmsg.ACLOperationWrite, s.Target) &&
-		(s.Source == "" || s.allows(policy, img, who, kmsg.ACLOperationRead, s.Source))
+	return s.allows(c.Policy, img, who, kmsg.ACLOperationWrite, s.Target) &&
+		(s.Source == "" || s.allows(c.Policy, img, who, kmsg.ACLOperationRead, s.Source))
 }
 
 // allows decides on an operation on one subject of the schedule's stream.

@@ -123,8 +123,8 @@ func (p *Provider) discover(ctx context.Context) (*endpoints, error) {
 	}
 	e := &endpoints{Provider: found, logout: more.Logout, oauth: oauth2.Config{ClientID: p.config.ClientID, ClientSecret: p.secret,
 		Endpoint: found.Endpoint(), RedirectURL: p.ConsoleURL.String() + CallbackPath, Scopes: p.config.Scopes}}
-	// Most providers issue refresh tokens only for this scope. Keycloak always does, and refuses the
-	// scope to people without a role for it.
+	// Most providers issue refresh tokens only for this scope. Keycloak always does, and refuses
+	// the scope to people without a role for it.
 	isKeycloak := strings.Contains(e.oauth.Endpoint.TokenURL, "/protocol/openid-connect/")
 	if p.config.hasDefaultScopes && !isKeycloak && slices.Contains(more.Scopes, oidc.ScopeOfflineAccess) {
 		e.oauth.Scopes = append(slices.Clone(e.oauth.Scopes), oidc.ScopeOfflineAccess)

@@ -2,7 +2,6 @@ package rights
 
 import (
 	"bytes"
-	"net/url"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -57,10 +56,7 @@ func (p *Producer) MissingAuthor(headers record.Headers) string {
 		return ""
 	}
 	full := author.Header + ": " + author.Encode(p.Image, p.Who)
-	want := full
-	if p.Who.Groups == nil { // a group's deny needs the group
-		want = author.Header + ": " + url.PathEscape(p.Who.Principal)
-	}
+	want := author.Header + ": " + author.Required(p.Image, p.Who)
 	if len(named) == 1 && (named[0] == want || named[0] == full) {
 		return ""
 	}
