@@ -80,7 +80,7 @@ var layers = []layer{
 	{name: "runtime", packages: []string{"actors/stage(/.*)?"}, allowed: []string{"persistence/.*", messages, "actors/stage"}},
 	{name: "state machines", packages: []string{"(actors|transport)/[^/]+/.+"},
 		allowed: []string{storedValues, "persistence/(index|remote)", messages, "actors/broker/(image|access)",
-			"actors/jetstream/(admission|batches|config|consumer|content|copying)", "internal/placement",
+			"actors/jetstream/(admission|author|batches|config|consumer|content|copying)", "internal/placement",
 			"actors/coordinator/(brain|membership|sharegroup|streamsgroup)", "internal/sorted", "internal/format/when",
 			schemaFormats, claims, "internal/protocol", "actors/registry/(catalog|catalogview|validation)"},
 		forbidden: append(environment, "sync", "sync/atomic"), actor: true},
