@@ -44,7 +44,7 @@ func (s *session) commitTransaction(ctx context.Context) error {
 		s.abandon(fmt.Errorf("whether a transaction was committed is unknown: %w", err))
 	}
 	refusal, refused := errors.AsType[*txn.RecordError](err)
-	refused = refused && fault.Refused(refusal)
+	refused = refused && isRecordsFault(refusal)
 
 	scheduler.mu.Lock()
 	defer scheduler.mu.Unlock()
@@ -76,6 +76,12 @@ func (s *session) commitTransaction(ctx context.Context) error {
 		return nil
 	}
 	return s.checkMissing(err)
+}
+
+// isRecordsFault reports whether a broker refuses a record and would take others. A topic that
+// refuses all, as under a full budget, is no reason to give up on one record after the other.
+func isRecordsFault(err error) bool {
+	return fault.Refused(err) && !errors.Is(err, kerr.PolicyViolation)
 }
 
 // nextSize returns how many results the next transaction takes. The search only sets sizes: the

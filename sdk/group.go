@@ -138,7 +138,8 @@ func (g *Group[V]) ConsumeBatch(ctx context.Context, handle func(context.Context
 // Transact is Consume exactly once. All that handle produces with the context tx is kept until it
 // returns nil, and is then committed in one transaction with the record's offset. If handle fails,
 // nothing of it is written. If the broker refuses one of its outputs, the record goes to the dead
-// letters instead, which are a part of the transaction too.
+// letters instead, which are a part of the transaction too. If a topic refuses all records, as
+// under a full budget, the transaction is repeated until it takes them.
 //
 // A transaction begins when handlers are done, so their time does not count towards its timeout.
 // The outputs of one record may have 64 MiB, or the property buffer.memory if that is more.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe-broker/troupe/internal/client/fault"
 	"github.com/troupe-broker/troupe/internal/client/fetch"
 	"github.com/troupe-broker/troupe/internal/client/txn"
 )
@@ -154,7 +153,7 @@ func (r *redrive) returnLetters(ctx context.Context, place *redrivePlace, letter
 		if errors.Is(err, errKeyChanged) { // fewer of them have records now
 			continue
 		}
-		if err != nil && (errors.Is(err, ErrOutcomeUnknown) || !fault.Refused(err)) {
+		if err != nil && (errors.Is(err, ErrOutcomeUnknown) || !isRecordsFault(err)) {
 			return err
 		}
 		if search.Report(err != nil) {
