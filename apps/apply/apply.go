@@ -4,8 +4,8 @@
 //
 // It stores nothing of its own. Each run begins from the cluster's state, so any can be repeated.
 //
-// A run changes schemas first, then topics, queues, quotas, ACLs, users and connectors. Deletions
-// follow, and the caller's own password comes last.
+// A run changes schemas first, then budgets, topics, queues, quotas, ACLs, users and connectors.
+// Deletions follow, and the caller's own password comes last.
 //
 // Validation has limits. With a certificate or a token, the check against locking oneself out knows
 // only the users whom an ACL allows to alter the cluster. Permissions in the registry are checked
@@ -103,7 +103,8 @@ func Prepare(ctx context.Context, c Cluster, files *manifest.Manifest, o Options
 	altered := alteredSettings(run.Plan)
 	for _, changes := range run.Phases() {
 		err := w.send(ctx, changes, func(change *plan.Change, err error) bool {
-			if change.Phase != plan.AddPartitions || !setting.LiftsGrowthRefusal(altered[change.Name], err) {
+			liftsGrowth := change.Phase == plan.AddPartitions && setting.LiftsGrowthRefusal(altered[change.Name], err)
+			if !liftsGrowth && !run.MayLiftRefusal(change, err) {
 				run.Problems = append(run.Problems, problemsOf(change, err)...)
 			}
 			return true

@@ -48,6 +48,7 @@ func (r *reader) brokerParts() []part {
 		{"users", kinds(plan.User), kinds(plan.User), r.readUsers},
 		{"ACLs", kinds(plan.ACL, plan.User), kinds(plan.ACL, plan.User), r.readRules},
 		{"quotas", kinds(plan.Quota, plan.User), kinds(plan.Quota, plan.User), r.readQuotas},
+		{"budgets", kinds(plan.Budget, plan.Topic, plan.Queue), kinds(plan.Budget), r.readBudgets},
 	}
 }
 

@@ -53,6 +53,8 @@ func (w writer) send(ctx context.Context, changes []*plan.Change, done report) e
 		one = w.createQueue
 	case first.Phase == plan.DeleteQueues:
 		one = w.deleteQueue
+	case first.Kind == plan.Budget:
+		one = w.changeBudget
 	case first.Kind == plan.Quota:
 		one = w.setQuota
 	case w.validates && (first.Kind == plan.ACL || first.Kind == plan.User):

@@ -15,6 +15,7 @@ type Manifest struct {
 	Users      []User
 	ACLs       []ACL
 	Quotas     []Quota
+	Budgets    []Budget
 	Registry   *Registry
 	Schemas    []Subject
 	Connectors []Connector

@@ -8,7 +8,8 @@ import (
 )
 
 // sections are the keys of a document in Troupe's form.
-var sections = []string{"topics", "queues", "groups", "users", "acls", "quotas", "registry", "schemas", "connectors"}
+var sections = []string{"topics", "queues", "groups", "users", "acls", "quotas", "budgets", "registry", "schemas",
+	"connectors"}
 
 func (r *reader) sections(document object) {
 	document.allow(sections...)
@@ -42,6 +43,7 @@ func (r *reader) sections(document object) {
 	for _, v := range unnamed(document.get("quotas")) {
 		r.quota(v)
 	}
+	r.budgets(document.get("budgets"))
 	r.registry(document.get("registry"))
 	r.subjects(document.get("schemas"))
 	for _, o := range document.get("connectors").named("name", "state", "config") {

@@ -35,6 +35,7 @@ func Write(out io.Writer, m *Manifest) error {
 	emitList(e, "quotas", slices.SortedFunc(slices.Values(m.Quotas), func(a, b Quota) int {
 		return cmp.Or(cmp.Compare(a.IP, b.IP), cmp.Compare(a.User, b.User), cmp.Compare(a.ClientID, b.ClientID))
 	}), w.quota)
+	emitList(e, "budgets", sortedBy(m.Budgets, func(b Budget) string { return b.Prefix }), w.budget)
 	if m.Registry != nil && m.Registry.SchemaConfig != (SchemaConfig{}) {
 		w.mapping("registry", func() { w.schemaConfig(m.Registry.SchemaConfig) })
 	}

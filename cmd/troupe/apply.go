@@ -56,12 +56,12 @@ func newApply() *cobra.Command {
 	var a applyFlags
 	c := a.attach(&cobra.Command{
 		Use: "apply -f FILE_OR_FOLDER", Short: "Make a cluster match YAML files", RunE: a.run,
-		Long: `Make topics, queues, users, ACLs, quotas, schemas and connectors match YAML files. The files have the form
-that 'troupe export' prints, or are Strimzi's KafkaTopic, KafkaUser and KafkaConnector resources.
+		Long: `Make topics, queues, users, ACLs, quotas, budgets, schemas and connectors match YAML files. The files have
+the form that 'troupe export' prints, or are Strimzi's KafkaTopic, KafkaUser and KafkaConnector resources.
 
 All files are checked before the first change. A second run changes nothing, and an interrupted one can be repeated.
 A setting that you remove from a file returns to its default. A resource that you remove is deleted only with --prune,
-within --scope. The kinds of a scope are topic, queue, group, user, acl, quota, schema and connector.`,
+within --scope. The kinds of a scope are topic, queue, group, user, acl, quota, budget, schema and connector.`,
 		Example: `  troupe apply -f topics.yaml --dry-run
   troupe apply -f kafka/ --check
   troupe apply -f kafka/ --registry localhost:8081 --connect localhost:8083

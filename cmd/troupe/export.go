@@ -87,7 +87,7 @@ func newExport() *cobra.Command {
 	var r resourceFlags
 	return r.attach(&cobra.Command{
 		Use: "export", Short: "Print a cluster's resources as YAML for 'troupe apply'", Args: cobra.NoArgs,
-		Long: `Print topics, queues, group settings, users, ACLs, quotas, schemas and connectors as YAML.
+		Long: `Print topics, queues, group settings, users, ACLs, quotas, budgets, schemas and connectors as YAML.
 
 The output has no passwords, and a connector's secrets become variables. It has no records, offsets or schema IDs, so
 it is not a backup. Anything that is left out is named on the standard error.`,

@@ -10,7 +10,8 @@ import (
 )
 
 // readOnly are the commands that change nothing in a cluster, a store, a database or a file.
-const readOnly = `acl list, acl test, backup list, backup verify, cluster status, cluster what-if, completion,
+const readOnly = `acl list, acl test, backup list, backup verify, budget list,
+	cluster status, cluster what-if, completion,
 	config check, config commands, config describe, config metrics, config reference, connect list,
 	connect offsets show, connect plugins, connect status, connect validate, doctor, explain group, explain topic,
 	explain transaction, export, group describe, group list, kubernetes await-restore, log dump, log segments,

@@ -118,7 +118,7 @@ func newRoot() *cobra.Command {
 	addSection(root, "Connect other systems", newConnect(), newTable(), newMirror())
 	addSection(root, "Run a cluster", newCluster(), newNode(), newPartition(), newConfig(), newApply(), newExport(),
 		newUsage())
-	addSection(root, "Control access", newUser(), newACL(), newQuota(), newCert())
+	addSection(root, "Control access", newUser(), newACL(), newQuota(), newBudget(), newCert())
 	addSection(root, "Find problems", newDoctor(), newExplain(), newConsole(), newReady(), newLog(), newMetadata(),
 		chaos.Command(stopOnSignal, exitWith(chaos.ExitFinding)))
 	addSection(root, "Back up and recover", newBackup(), newRestore(), newSalvage())

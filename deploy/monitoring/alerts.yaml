@@ -313,6 +313,22 @@ groups:
         annotations:
           summary: the index of a queue is full
           description: "Later records of {{ $labels.topic }} wait, whatever their priority. Add workers, or raise group.share.index.max.bytes."
+      - alert: TroupeBudgetNearlyFull
+        expr: max by (job, prefix) (troupe_budget_used{resource="bytes"} / troupe_budget_limit) >= 0.8 unless on (job, prefix) troupe_budget_full == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: a budget of bytes is nearly used up
+          description: "The topics that begin with {{ $labels.prefix }} have {{ $value | humanizePercentage }} of their budget, and refuse records at 100%."
+          runbook_url: https://github.com/troupe-broker/troupe/blob/main/docs/runbooks.md#budget-full
+      - alert: TroupeBudgetFull
+        expr: max by (job, prefix) (troupe_budget_full) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: a budget of bytes is used up
+          description: "The topics that begin with {{ $labels.prefix }} refuse records. Delete some, or raise the limit with 'troupe budget set'."
+          runbook_url: https://github.com/troupe-broker/troupe/blob/main/docs/runbooks.md#budget-full
       - alert: TroupeMirrorSourceDown
         expr: min by (job, mirror) (troupe_mirror_source_up) == 0
         for: 5m

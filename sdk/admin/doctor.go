@@ -49,7 +49,7 @@ func (f *clusterFacts) diagnose() Diagnosis {
 	} else {
 		checks = append(checks, f.checkPresence, f.checkQuorum, f.checkVersions, f.checkLeaders, f.checkISR, f.checkPlacement,
 			f.checkRacks, f.checkSettings, f.checkMoves, f.checkHotPartitions, f.checkPartitionSkew, f.checkMirrors)
-		checks = append(checks, f.checkStateTopics, f.checkExpiredOnArrival, f.checkGroupRules)
+		checks = append(checks, f.checkStateTopics, f.checkExpiredOnArrival, f.checkGroupRules, f.checkBudgets)
 		advice = slices.Concat(f.adviseOnUnsignedTokens(), f.adviseOnGroupRules(),
 			f.adviseOnCrossRackTraffic(), f.adviseOnThrottling())
 	}

@@ -36,6 +36,7 @@ type clusterFacts struct {
 	hot       []HotPartition
 	throttles []Throttle
 	mirrors   []protocol.MirrorStatus
+	budgets   []protocol.BudgetUse
 	// groupsWithRules are principals such as Group:ops.
 	groupsWithRules []string
 	// clientFindings are those about groups and transactions.
@@ -93,7 +94,7 @@ func (c *Client) gatherFactsAt(ctx context.Context, seeds []string, options Diag
 // askNodes adds all facts but the state of the cluster. It asks for reports if they are nil.
 func (f *clusterFacts) askNodes(ctx context.Context, c *Client, reports []NodeVitals) {
 	var asked panics.Group
-	var topicsErr, vitalsErr, mirrorsErr error
+	var topicsErr, vitalsErr, mirrorsErr, budgetsErr error
 	asksFenced := reports == nil
 	if reports == nil {
 		asked.Go(func() { reports, vitalsErr = c.Vitals(ctx) })
@@ -109,6 +110,7 @@ func (f *clusterFacts) askNodes(ctx context.Context, c *Client, reports []NodeVi
 			replies, _, _ := c.askAnswering(ctx, vitals.Query{Throttles: true}) // they only give advice
 			f.throttles = throttlesIn(replies)
 		})
+		asked.Go(func() { f.budgets, budgetsErr = c.gatherBudgets(ctx) })
 		asked.Go(func() { f.mirrors, mirrorsErr = c.gatherMirrors(ctx, f.Cluster) })
 		asked.Go(func() {
 			// A node that does not report is listed for its other checks.
@@ -122,6 +124,9 @@ func (f *clusterFacts) askNodes(ctx context.Context, c *Client, reports []NodeVi
 	f.skipped = slices.Concat(f.skipped, groups.NotChecked, transactions.NotChecked)
 	if topicsErr != nil {
 		f.skip("min.insync.replicas and retention", topicsErr)
+	}
+	if budgetsErr != nil {
+		f.skip("budgets", budgetsErr)
 	}
 	if mirrorsErr != nil {
 		f.skip("mirrors", mirrorsErr)

@@ -168,6 +168,9 @@ const (
 	FindingQueueHoldsRetention FindingKind = "queue-holds-retention"
 	FindingQueuePaused         FindingKind = "queue-paused"
 	FindingQueueTTL            FindingKind = "queue-ttl"
+
+	FindingBudgetFull    FindingKind = "budget-full"
+	FindingBudgetFilling FindingKind = "budget-filling"
 )
 
 // sortByHarm orders findings by severity, and then by kind.
@@ -183,7 +186,7 @@ func sortByHarm(findings []Finding) {
 		FindingMemoryFull, FindingTooManyProducers, FindingTooManyGroups, FindingTooManyTransactionalIDs,
 		FindingQueueLosesRecords, FindingQueueBacklog, FindingDeadLettersFail, FindingQueueIndexFull, FindingQueueRetention,
 		FindingQueuePaused, FindingQueueHoldsRetention, FindingQueueTTL,
-		FindingNoDeadLetterTopic, FindingMalformedHeaders,
+		FindingNoDeadLetterTopic, FindingMalformedHeaders, FindingBudgetFull, FindingBudgetFilling,
 		FindingMirrorLateRecords, FindingMirrorSourceDown, FindingMirrorStopped, FindingMirrorBehind, FindingMirrorIncomplete,
 		FindingMirrorNotReady, FindingMirrorKeepsAccess, FindingMirrorPaused, FindingMirrorEnded,
 		FindingNodeNotReady, FindingDiskFilling, FindingSetAside, FindingOpenPort, FindingFragileQuorum, FindingAtMinISR, FindingOutOfSync,

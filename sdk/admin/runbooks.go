@@ -24,6 +24,8 @@ var runbooks = map[FindingKind]string{
 	FindingMemoryFull:              "memory-full",
 	FindingTooManyTransactionalIDs: "transactional-id-flood",
 	FindingQueueHoldsRetention:     "queue-holds-retention",
+	FindingBudgetFull:              "budget-full",
+	FindingBudgetFilling:           "budget-full",
 	FindingStateTopicExpires:       "state-topics",
 	FindingExpiredOnArrival:        "expiring-records",
 }

@@ -75,7 +75,8 @@ var readers = []string{
 
 // otherCommands change something or serve, apart from those of table, which read no cluster.
 const otherCommands = `acl allow, acl deny, acl remove, backup create, backup prune, bench fetch, bench latency,
-	bench produce, cert create, chaos, cluster recover, cluster up, cluster upgrade, config set, config unset,
+	bench produce, budget list, budget set, budget unset,
+	cert create, chaos, cluster recover, cluster up, cluster upgrade, config set, config unset,
 	connect create, connect delete, connect offsets reset, connect offsets set, connect pause, connect restart,
 	connect resume, connect run, connect set, connect stop, connect takeover, connect worker, console, group delete,
 	group delete-offsets, group redrive, group remove-member, group reset, group seek, mirror create, mirror delete,

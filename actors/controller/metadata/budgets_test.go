@@ -1,10 +1,12 @@
 package metadata
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
@@ -138,4 +140,33 @@ func TestABudgetIsFullWhileItsPartitionsHaveItsBytes(t *testing.T) {
 	want("the deletion of a topic", 60, false)
 	now = now.Add(sizeLifetime + 1)
 	want("a long silence", -1, false)
+}
+
+// BenchmarkSumOfBudgets measures what the controller does after reports, for 1,000 budgets with a
+// topic of four partitions each.
+func BenchmarkSumOfBudgets(b *testing.B) {
+	var records []message.MetadataRecord
+	var report message.PartitionSizes
+	for i := range 1000 {
+		prefix, id := fmt.Sprintf("team%d.", i), message.TopicID{1, byte(i), byte(i >> 8)}
+		records = append(records, &message.TopicRecord{Name: prefix + "orders", ID: id},
+			&message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceBudget, Name: prefix},
+				Key: protocol.BudgetBytes, Value: new("1000000")})
+		for index := range int32(4) {
+			at := message.PartitionID{Topic: id, Index: index}
+			records = append(records, &message.PartitionRecord{Partition: at, Leader: 1})
+			report.Sizes = append(report.Sizes, message.PartitionSize{Partition: at, Bytes: 1})
+		}
+	}
+	img, _, err := image.Empty().Apply(1, records...)
+	if err != nil {
+		b.Fatal(err)
+	}
+	var ledger SizeLedger
+	for now := time.Unix(1e9, 0); b.Loop(); {
+		ledger.Add(&report, now)
+		if sums := ledger.Sum(img, now).Measured().Sums; len(sums) != 1000 {
+			b.Fatalf("%d sums", len(sums))
+		}
+	}
 }

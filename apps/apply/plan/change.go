@@ -21,6 +21,7 @@ const (
 	User      Kind = "user"
 	ACL       Kind = "acl"
 	Quota     Kind = "quota"
+	Budget    Kind = "budget"
 	Schema    Kind = "schema"
 	Connector Kind = "connector"
 	Registry  Kind = "registry"
@@ -44,6 +45,8 @@ type Phase int
 // The caller gains its ACLs first, since the first ACL of a resource can close it to all others.
 const (
 	ChangeSchemas Phase = iota
+	// ChangeBudgets also deletes them, since a topic may need the room.
+	ChangeBudgets
 	CreateTopics
 	// AddReplicas precedes a higher min.insync.replicas, and RemoveReplicas follows a lower value.
 	AddReplicas
@@ -88,7 +91,8 @@ type Change struct {
 	Risk string `json:"-"`
 	// Settings are those in the file, for the places of errors.
 	Settings manifest.Settings `json:"-"`
-	// Step is what the phase needs besides the name: one of the types below, or a security.Rule.
+	// Step is what the phase needs besides the name: one of the types below, a security.Rule, or a
+	// budget.Change.
 	Step any `json:"-"`
 }
 

@@ -20,6 +20,7 @@ func Check(files manifest.Manifest) *Plan {
 	}
 	p := &Plan{}
 	files.Schemas = p.selfContained(files.Schemas)
+	files.Budgets = nil // topics that exist may exceed them
 	made := Make(&files, state, Options{})
 	p.Problems = made.Problems
 	p.Warnings = append(p.Warnings, made.Warnings...)

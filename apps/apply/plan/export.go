@@ -30,6 +30,7 @@ func Export(state *State, scope Scope) *manifest.Manifest {
 	e := &exporter{state: state, scope: scope, omitted: map[string][]string{}}
 	e.addTopics(e.addGroups())
 	e.addSecurity()
+	e.addBudgets()
 	e.addConnectors()
 	if state.Schemas != nil {
 		e.addSchemas(state.Schemas)

@@ -108,6 +108,7 @@ func Make(files *manifest.Manifest, state *State, o Options) *Plan {
 	p.planGroups()
 	p.pruneGroups()
 	p.pruneTopics()
+	p.planBudgets()
 	p.planUsers()
 	p.pruneUsers()
 	p.planQuotas()

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/security"
 )
 
-var scopeKinds = []Kind{Topic, Queue, Group, User, ACL, Quota, Schema, Connector}
+var scopeKinds = []Kind{Topic, Queue, Group, User, ACL, Quota, Budget, Schema, Connector}
 
 // Scope selects resources by kind and name.
 type Scope struct{ included, excluded []pattern }
@@ -65,6 +65,7 @@ func KindsIn(m *manifest.Manifest) map[Kind]manifest.Place {
 	add(User, len(m.Users), func() manifest.Place { return m.Users[0].Place })
 	add(ACL, len(m.ACLs), func() manifest.Place { return m.ACLs[0].Place })
 	add(Quota, len(m.Quotas), func() manifest.Place { return m.Quotas[0].Place })
+	add(Budget, len(m.Budgets), func() manifest.Place { return m.Budgets[0].Place })
 	add(Schema, len(m.Schemas), func() manifest.Place { return m.Schemas[0].Place })
 	add(Connector, len(m.Connectors), func() manifest.Place { return m.Connectors[0].Place })
 	if m.Registry != nil {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/connect/worker/rest/client"
 	"github.com/troupe-broker/troupe/apps/security"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/internal/registry/transfer"
 )
 
@@ -22,6 +23,8 @@ type State struct {
 	// Caller is the principal that makes the changes; empty if it is unknown.
 	Caller string
 	Quotas []security.Quota
+	// Budgets are all that the caller may see.
+	Budgets []protocol.BudgetUse
 	// Schemas is nil without a registry.
 	Schemas *transfer.Snapshot
 	// Connectors is nil without a worker.

@@ -24,6 +24,7 @@ func UsageSection() web.Section {
 func usagePage(r *web.Request) (*web.Page, error) {
 	page := &web.Page{Title: "Usage", Refresh: refresh, Lead: "What topics store and clients write and read, " +
 		"without replication. Rates cover ten seconds, and totals begin at each node's start."}
+	addBudgets(r, page)
 	u, err := r.Admin().Usage(r.Context())
 	if errors.Is(err, admin.ErrNotReported) {
 		page.Add(web.Notice{Tone: web.Info, Text: "These brokers do not report their usage."})

@@ -127,6 +127,8 @@ apply:
   acls: null
   # Quotas.
   quotas: null
+  # Budgets of topics with a prefix.
+  budgets: null
   # Settings of the schema registry.
   registry: null
   # Schemas.

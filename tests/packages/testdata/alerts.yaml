@@ -85,6 +85,12 @@ tests:
       - {series: 'troupe_mirror_lag_seconds{job="troupe-bad",instance="bad",mirror="old"}', values: 301x90}
       - {series: 'troupe_mirror_lag_records{job="troupe-good",instance="good",mirror="old"}', values: 100000-1000x90}
       - {series: 'troupe_mirror_lag_records{job="troupe-bad",instance="bad",mirror="old"}', values: 5000+10x90}
+      - {series: 'troupe_budget_used{job="troupe-good",instance="good",prefix="pay.",resource="bytes"}', values: 79x90}
+      - {series: 'troupe_budget_limit{job="troupe-good",instance="good",prefix="pay.",resource="bytes"}', values: 100x90}
+      - {series: 'troupe_budget_used{job="troupe-bad",instance="bad",prefix="pay.",resource="bytes"}', values: 80x90}
+      - {series: 'troupe_budget_limit{job="troupe-bad",instance="bad",prefix="pay.",resource="bytes"}', values: 100x90}
+      - {series: 'troupe_budget_full{job="troupe-good",instance="good",prefix="pay."}', values: 0x90}
+      - {series: 'troupe_budget_full{job="troupe-bad",instance="bad",prefix="search."}', values: 1x90}
       - {series: 'troupe_mirror_stopped_topics{job="troupe-good",instance="good",mirror="old"}', values: 0x90}
       - {series: 'troupe_mirror_stopped_topics{job="troupe-bad",instance="bad",mirror="old"}', values: 1x90}
       - {series: 'troupe_mirror_gaps{job="troupe-good",instance="good",mirror="old"}', values: 0x90}
@@ -130,6 +136,8 @@ tests:
           - {labels: '{alertname="TroupeQueuePaused",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeQueueHoldsRetention",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeQueueGivesUpJobs",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeBudgetNearlyFull",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeBudgetFull",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeMirrorSourceDown",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeMirrorBehind",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeMirrorTopicStopped",job="troupe-bad"}', value: 1}

@@ -1,5 +1,5 @@
 {{- $apply := .Values.apply | default dict }}{{ $sections := dict }}
-{{- range $section, $content := pick $apply "topics" "queues" "groups" "users" "acls" "quotas" "registry" "schemas" "connectors" }}
+{{- range $section, $content := pick $apply "topics" "queues" "groups" "users" "acls" "quotas" "budgets" "registry" "schemas" "connectors" }}
 {{- if $content }}{{ $_ := set $sections $section $content }}{{ end }}
 {{- end }}
 {{- if and (or $sections $apply.files) (not (include "troupe.isPreview" .)) (not (include "troupe.drill" .)) }}
