@@ -9,7 +9,8 @@ import (
 )
 
 func TestBudgetsComeBack(t *testing.T) {
-	m := mustRead(t, "budgets:\n  pay.: {partitions: 1e+06, retention: 30d, bytes: 5000}\n  state: {retention: unlimited}\n")
+	m := mustRead(t, "budgets:\n  pay.: {partitions: 1e+06, retention: 30d, bytes: 5000}\n"+
+		"  state: {retention: unlimited}\n")
 	want := []protocol.Budget{{Prefix: "pay.", Partitions: 1e6, RetentionMillis: 30 * 86_400_000, Bytes: 5000},
 		{Prefix: "state", RetentionMillis: protocol.NoRetentionLimit}}
 	for _, m := range []*Manifest{m, mustRead(t, written(t, m))} {

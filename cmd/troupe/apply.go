@@ -56,8 +56,8 @@ func newApply() *cobra.Command {
 	var a applyFlags
 	c := a.attach(&cobra.Command{
 		Use: "apply -f FILE_OR_FOLDER", Short: "Make a cluster match YAML files", RunE: a.run,
-		Long: `Make topics, queues, users, ACLs, quotas, budgets, schemas and connectors match YAML files. The files have
-the form that 'troupe export' prints, or are Strimzi's KafkaTopic, KafkaUser and KafkaConnector resources.
+		Long: `Make topics, queues, users, ACLs, quotas, budgets, schemas and connectors match YAML files. The files
+have the form that 'troupe export' prints, or are Strimzi's KafkaTopic, KafkaUser and KafkaConnector resources.
 
 All files are checked before the first change. A second run changes nothing, and an interrupted one can be repeated.
 A setting that you remove from a file returns to its default. A resource that you remove is deleted only with --prune,

@@ -40,7 +40,8 @@ func newBudgetList() *cobra.Command {
 						used = text.Bytes(u.UsedBytes)
 					}
 					row(u.Prefix, u.UsedPartitions, dash(budget.Partitions.Format(u.Partitions)), used,
-						dash(budget.Bytes.Format(u.Bytes)), dash(budget.Retention.Format(u.RetentionMillis)), budget.State(u))
+						dash(budget.Bytes.Format(u.Bytes)), dash(budget.Retention.Format(u.RetentionMillis)),
+						budget.State(u))
 				}
 			})
 		}),

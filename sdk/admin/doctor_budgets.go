@@ -62,7 +62,8 @@ func (f *clusterFacts) checkBudgets() (findings []Finding) {
 			subject = text.Count(len(lines)) + " budgets are"
 		}
 		findings = append(findings, Finding{Kind: kind, Severity: severity, Summary: subject + " " + predicate + ".",
-			Evidence: firstLines(lines), Remedy: remedy + ", or raise the limit with 'troupe budget set'. This lists the use:",
+			Evidence: firstLines(lines),
+			Remedy:   remedy + ", or raise the limit with 'troupe budget set'. This lists the use:",
 			Commands: []string{text.Command{Name: "troupe budget list"}.With(f.flags...).String()}})
 	}
 	add(FindingBudgetFull, SeverityCritical, full, "full, so new records are refused", "Delete records or topics")

@@ -111,7 +111,7 @@ func TestATeamAtItsLimitOfBytesCanDoAllButWrite(t *testing.T) {
 	must(t, reader.CommitUncommittedOffsets(ctx))
 
 	// The records are a part of the only segment, which stays on the disk.
-	n.member("", "topic delete-records pay.in=-13 --yes")
+	n.member("", "topic delete-records pay.in=-13")
 	awaitFull(t, n.root, false)
 	n.troupe("doctor --json", "budget-filling", "!budget-full", "failed")
 	wait.NoError(t, patience, func() error { return store(t, team, "pay.in", "again") })
@@ -243,7 +243,9 @@ func TestTheManualsFileSetsUpATeam(t *testing.T) {
 	expect(t, n.run("", "apply", "--check", "-f", file(t, content)))
 	apply(content, "", "+ budget payments.", "+ topic payments.in", "+ queue payments.refunds")
 	apply(content, drift, "Nothing to change")
-	apply(n.troupe("export", "prefix: payments.", "bytes: 500GiB", "retention: 30d"), "--exit-code", "Nothing to change")
+	exported := n.troupe("export", "prefix: payments.", `bytes: "500GiB"`, `retention: "30d"`)
+	_, exported, _ = strings.Cut(exported, "topics:") // the notes precede it
+	apply("topics:"+exported, "--exit-code", "Nothing to change")
 
 	n.member("x\n", "produce payments.in")
 	n.member("", "topic create payments.more -p 4")
@@ -252,7 +254,10 @@ func TestTheManualsFileSetsUpATeam(t *testing.T) {
 	n.member("", "config set topic payments.in retention.ms=-1", "allows 30 days", "failed")
 	n.member("", "topic create payments.state.totals -p 1 --config cleanup.policy=compact")
 	n.member("", "topic create search.in", "failed")
-	n.member("", "topic delete payments.more payments.state.totals --yes")
+	n.troupe("budget set payments.short. --retention 1h")
+	n.member("x\n", "produce payments.short.new", "POLICY_VIOLATION", "allows 1 hour", "failed")
+	n.troupe("budget unset payments.short.")
+	n.member("", "topic delete payments.more payments.state.totals")
 
 	// A run that raises a budget can use the room, and one that exceeds it changes nothing.
 	wider := strings.Replace(content, "topics:\n", "topics:\n  - {name: payments.a, partitions: 100}\n"+

@@ -46,8 +46,8 @@ func onListBudgets(q ownRequest, c stage.Context, _ *protocol.BudgetQuery) {
 	q.Ask(c, message.ControllerAt(q.Image.Leader), &message.MeasureBudgets{}, measureBudgetsTimeout, respond)
 }
 
-// findTombstones sets onlyDeletes if a full budget has to take the valid batch. It reads the records
-// again, but stops at the first that has a value.
+// findTombstones sets onlyDeletes if a full budget has to take the valid batch. It reads the
+// records again, but stops at the first that has a value.
 func (r *batchValidation) findTombstones(decompressedMax int64) {
 	if !r.takesOnlyDeletes {
 		return

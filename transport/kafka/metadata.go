@@ -87,12 +87,15 @@ func respondMetadata(c stage.Context, r *Request, q *kmsg.MetadataRequest) {
 	})
 }
 
-// reportTopicLimits sets POLICY_VIOLATION for the missing topics that a limit has refused. Other
-// refusals can pass, such as too many partitions in one request, so their topics stay unknown.
+// reportTopicLimits sets POLICY_VIOLATION for the missing topics that a limit or a budget has
+// refused. Other refusals can pass, such as too many partitions in one request, so their topics
+// stay unknown.
 func reportTopicLimits(resp *kmsg.MetadataResponse, created *message.TopicsCreated) {
 	isLimited := map[string]bool{}
 	for _, t := range created.Results {
-		isLimited[t.Name] = t.Code == message.PolicyViolation && strings.Contains(t.Message, "topic.limit.")
+		isOfBudget := strings.Contains(t.Message, strings.TrimSuffix(protocol.BudgetInWords(""), "'"))
+		isLimited[t.Name] = t.Code == message.PolicyViolation &&
+			(isOfBudget || strings.Contains(t.Message, "topic.limit."))
 	}
 	for i, t := range resp.Topics {
 		if t.ErrorCode == int16(message.UnknownTopicOrPartition) && t.Topic != nil && isLimited[*t.Topic] {

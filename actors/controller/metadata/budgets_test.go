@@ -30,7 +30,8 @@ func TestBudgetsAreValid(t *testing.T) {
 	for _, prefix := range []string{"", "pay*", "a b", "a,b", strings.Repeat("a", 250)} {
 		c.budget(prefix, "budget.bytes=1", "no topic begins with")
 	}
-	for _, limit := range []string{"budget.bytes=0", "budget.bytes=-1", "budget.partitions=x", "budget.retention.ms=-2"} {
+	for _, limit := range []string{"budget.bytes=0", "budget.bytes=-1", "budget.partitions=x",
+		"budget.retention.ms=-2"} {
 		c.budget("pay.", limit, "must be a number from 1 on")
 	}
 	c.budget("pay.", message.BudgetFullAt, "a budget has")
@@ -57,7 +58,8 @@ func TestEveryBudgetOfATopicLimitsItsPartitions(t *testing.T) {
 	c.create("pay.eu.a partitions=2", "")
 	c.grow("pay.old 5", "'pay.' allows 6 and has 5 in use")
 	both := &message.CreateTopics{Topics: []message.NewTopic{newTopic(t, "pay.x"), newTopic(t, "pay.y")}}
-	if r := c.ask(both).(*message.TopicsCreated).Results; r[0].Code != message.OK || r[1].Code != message.PolicyViolation {
+	r := c.ask(both).(*message.TopicsCreated).Results
+	if r[0].Code != message.OK || r[1].Code != message.PolicyViolation {
 		t.Errorf("two topics for the last partition: %+v", r)
 	}
 	c.create("payroll partitions=9", "")

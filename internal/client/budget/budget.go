@@ -41,9 +41,11 @@ type Change struct {
 
 // Alter makes a change. The caller has seen that the cluster has budgets.
 func Alter(ctx context.Context, to kmsg.Requestor, c Change) error {
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: protocol.BudgetResource, ResourceName: c.Prefix}
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: protocol.BudgetResource,
+		ResourceName: c.Prefix}
 	for _, l := range c.Limits {
-		op := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: l.setting, Op: kmsg.IncrementalAlterConfigOpDelete}
+		op := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: l.setting,
+			Op: kmsg.IncrementalAlterConfigOpDelete}
 		if value := *l.In(&c.Budget); value != 0 {
 			op.Op = kmsg.IncrementalAlterConfigOpSet
 			op.Value = new(strconv.FormatInt(value, 10))
