@@ -58,7 +58,6 @@ func TestNextRestart(t *testing.T) {
 	}{
 		{"new new new", nil, 0, ""},
 		{"old old old", nil, 1, "restarting t-2"},
-		{"old old old", deleted(2), 1, "restarting t-2"},
 		{"old old old", deleted(2, 1), 0, "logs~0a/0, which has replicas out of sync"},
 		{"old old new-just", nil, 0, "t-2 has only just"},
 		{"old old new-crashed", nil, 0, "t-2 is not ready"},

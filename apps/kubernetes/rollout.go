@@ -136,12 +136,8 @@ func (r *rollout) harm(p pod) string {
 	return harm + ", which has no replica to spare: add replicas, or list the topic in rollout.interruptTopics"
 }
 
-// mayInterrupt never accepts an unclean election, which would lose records. A deleted topic holds a
-// restart back only while its replicas catch up: it has no writes, and nobody can give it replicas.
+// mayInterrupt never accepts an unclean election, which would lose records.
 func (r *rollout) mayInterrupt(s admin.StoppedPartition) bool {
-	if s.IsDeleted() && !s.UnderReplicated() && !s.Moving() {
-		return true
-	}
 	return s.Effect != admin.EffectUncleanElection && slices.ContainsFunc(r.interruptible, func(pattern string) bool {
 		matches, _ := path.Match(pattern, s.Topic) // a wrong pattern allows nothing
 		return matches

@@ -170,17 +170,25 @@ func (m *lossModel) left(nodes, lost []int32) []int32 {
 }
 
 // effect returns the state of a partition without some nodes; empty if it takes all writes.
+//
+// A deleted topic takes none, so it counts only if an undelete would lose its last good copy while
+// others are being made. With all replicas in sync there is nothing to wait for, and nobody can add
+// any.
 func (m *lossModel) effect(s Partition, lost []int32) Effect {
 	inSync := m.left(s.ISR, lost)
 	switch {
 	case s.Leaderless():
 		return EffectNoLeader
+	case s.IsDeleted() && !s.UnderReplicated() && !s.Moving() && len(inSync) == 0:
+		return ""
 	case len(inSync) == 0 && m.topics[s.Topic]["unclean.leader.election.enable"] == "true" && len(m.left(s.Replicas, lost)) > 0:
 		return EffectUncleanElection
 	case len(inSync) == 0:
 		return EffectNoLeader
 	case !m.hasWholeCopy(s, inSync) && m.hasWholeCopy(s, m.left(s.ISR, nil)):
 		return EffectOnlyDamaged
+	case s.IsDeleted():
+		return ""
 	case len(inSync) < m.topics[s.Topic].minISROf(s):
 		return EffectBelowMinISR
 	case !m.spansEnoughRacks(s, inSync):

@@ -42,6 +42,11 @@ func TestLossOfARack(t *testing.T) {
 		f.Partitions[6].Removing = []int32{3}
 		f.Partitions[6].ISR = isr
 	}
+	addDeleted := func(f *clusterFacts, inSync int, replicas ...int32) {
+		f.topics["x~0a"] = settingMap{"min.insync.replicas": "2"}
+		f.Partitions = append(f.Partitions,
+			Partition{Topic: "x~0a", Leader: 1, Replicas: replicas, ISR: replicas[:inSync]})
+	}
 	for _, c := range []struct {
 		name, racks string
 		change      func(f *clusterFacts)
@@ -72,6 +77,10 @@ func TestLossOfARack(t *testing.T) {
 			f.addTestTopic("x", 1, 2)
 			f.topics["x"][minRacksSetting] = "2"
 		}, "nothing", ""},
+		{"a deleted topic needs no writes", "abc", func(f *clusterFacts) { addDeleted(f, 2, 1, 2) }, "nothing", ""},
+		{"a deleted topic cannot get replicas", "abc", func(f *clusterFacts) { addDeleted(f, 1, 1) }, "nothing", ""},
+		{"a deleted topic is being copied", "abc", func(f *clusterFacts) { addDeleted(f, 1, 1, 2) },
+			"1 partition", "an undelete needs its replicas"},
 		{"the registry and transactions", "abc", func(f *clusterFacts) {
 			f.addTestTopic(schemasTopic, 1, 1)
 			f.addTestTopic(txnStateTopic, 2, 1, 2)

@@ -55,7 +55,7 @@ func TestAReplacedNodeIsNotReadyWithoutADeletedTopic(t *testing.T) {
 		return response.StatusCode == http.StatusOK
 	}
 	c.awaitOutput("doctor", "1 replicas here have not caught up")
-	commands := []string{"doctor", "cluster status", "partition list --troubled", "cluster what-if --node 2"}
+	commands := []string{"doctor", "cluster status", "partition list --troubled", "cluster what-if --node 1 --node 2"}
 	for _, command := range commands {
 		c.awaitOutput(command, "orders~")
 	}
