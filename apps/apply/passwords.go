@@ -1,12 +1,12 @@
 package apply
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -24,7 +24,7 @@ func (r *reader) readPasswords(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(loginsMax)
 	all := make([]plan.Password, len(r.files.Users))
-	offers := map[string]*offer{manifest.SCRAM256: {}, manifest.SCRAM512: {}}
+	offered := sync.OnceValues(func() ([]string, error) { return security.Mechanisms(ctx, r.Kafka) })
 	var missing manifest.Problems
 	for i, u := range r.files.Users {
 		var err error
@@ -37,7 +37,7 @@ func (r *reader) readPasswords(ctx context.Context) error {
 			missing = append(missing, problem(at, "user %s: %v", u.Name, err))
 			all[i] = plan.Password{Value: "missing"} // the plan then reports no second problem
 		} else if all[i].Value != "" {
-			group.Go(func() error { return r.comparePassword(ctx, u.Name, &all[i], offers) })
+			group.Go(func() error { return r.comparePassword(ctx, u.Name, &all[i], offered) })
 		}
 	}
 	if err := group.Wait(); err != nil {
@@ -68,38 +68,23 @@ func (r *reader) passwordOf(u manifest.User) (p plan.Password, err error) {
 	return p, err
 }
 
-// offer learns from one login whether the listener has a mechanism, since brokers log each refusal.
-type offer struct {
-	first     sync.Once
-	isLacking bool
-}
-
-func (o *offer) try(login func() (bool, error)) (same bool, err error) {
-	err = security.ErrNoMechanism
-	isFirst := false
-	o.first.Do(func() {
-		isFirst = true
-		same, err = login()
-		o.isLacking = errors.Is(err, security.ErrNoMechanism)
-	})
-	if isFirst || o.isLacking {
-		return same, err
-	}
-	return login()
-}
-
-// comparePassword tries each mechanism, since an interrupted run can have set only one.
-func (r *reader) comparePassword(ctx context.Context, user string, p *plan.Password, offers map[string]*offer) error {
+// comparePassword tries each mechanism that the listener has, since an interrupted run can have set
+// only one.
+func (r *reader) comparePassword(ctx context.Context, user string, p *plan.Password,
+	offered func() ([]string, error)) error {
 	for _, mechanism := range r.state.Users[user] {
-		login := func() (bool, error) { return security.HasPassword(ctx, r.Kafka, user, mechanism, p.Value) }
-		switch same, err := cmp.Or(offers[mechanism], &offer{}).try(login); {
-		case errors.Is(err, security.ErrNoMechanism):
-		case !same:
+		all, err := offered()
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(all, mechanism) {
+			continue
+		}
+		if same, err := security.HasPassword(ctx, r.Kafka, user, mechanism, p.Value); !same {
 			p.Stored = plan.Different
 			return err
-		default:
-			p.Stored = plan.Same
 		}
+		p.Stored = plan.Same
 	}
 	return nil
 }

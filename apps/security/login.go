@@ -12,34 +12,54 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
-
-	"github.com/troupe-broker/troupe/internal/client/fault"
 )
 
-// ErrNoMechanism is the error of [HasPassword] on a listener without that mechanism.
-var ErrNoMechanism = errors.New("the listener does not offer the mechanism")
+// Mechanisms returns the SASL mechanisms of a client's listener. It asks with the client's own,
+// since brokers log the request for one that they lack as a failed login.
+func Mechanisms(ctx context.Context, like *kgo.Client) ([]string, error) {
+	own, _ := like.OptValue(kgo.SASL).([]sasl.Mechanism)
+	if len(own) == 0 {
+		return nil, nil
+	}
+	client, err := clientLike(like)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	for _, seed := range client.SeedBrokers() {
+		var response *kmsg.SASLHandshakeResponse
+		response, err = (&kmsg.SASLHandshakeRequest{Mechanism: own[0].Name()}).RequestWith(ctx, seed)
+		if err == nil {
+			return response.SupportedMechanisms, nil
+		}
+	}
+	return nil, err
+}
 
-// HasPassword logs in with SCRAM on the listener of a client. No request can read a password.
+// clientLike returns a client of the same listener, without its login.
+func clientLike(like *kgo.Client, more ...kgo.Opt) (*kgo.Client, error) {
+	seeds, _ := like.OptValue(kgo.SeedBrokers).([]string)
+	dial, _ := like.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
+	return kgo.NewClient(append(more, kgo.SeedBrokers(seeds...), kgo.Dialer(dial),
+		kgo.ClientID("troupe-password-check"), kgo.DisableClientMetrics())...)
+}
+
+// HasPassword logs in with SCRAM on the listener of a client, which must have the mechanism. No
+// request can read a password.
 func HasPassword(ctx context.Context, like *kgo.Client, user, mechanism, password string) (bool, error) {
 	login := scram.Auth.AsSha512Mechanism
 	if mechanism == mechanismName(kadm.ScramSha256) {
 		login = scram.Auth.AsSha256Mechanism
 	}
-	seeds, _ := like.OptValue(kgo.SeedBrokers).([]string)
-	dial, _ := like.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
-	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.Dialer(dial), kgo.ClientID("troupe-password-check"),
-		kgo.SASL(login(scram.Auth{User: user, Pass: password})), kgo.DisableClientMetrics())
+	client, err := clientLike(like, kgo.SASL(login(scram.Auth{User: user, Pass: password})))
 	if err != nil {
 		return false, err
 	}
 	defer client.Close()
 	for _, seed := range client.SeedBrokers() {
 		_, err = seed.Request(ctx, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})
-		switch {
-		case err == nil, errors.Is(err, kerr.SaslAuthenticationFailed):
+		if err == nil || errors.Is(err, kerr.SaslAuthenticationFailed) {
 			return err == nil, nil
-		case fault.IsOneOf(err, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState):
-			return false, ErrNoMechanism
 		}
 	}
 	return false, err
