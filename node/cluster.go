@@ -71,7 +71,7 @@ func (c *Config) readCluster(l setting.Layers) (err error) {
 	if err != nil {
 		return err
 	}
-	m.TLS, err = clusterTLS(l)
+	m.TLS, err = clusterTLS(l, cmp.Or(m.Bulk.Advertise, m.Advertise, m.Bulk.Listen, m.Listen))
 	if err != nil {
 		return err
 	}

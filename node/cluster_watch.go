@@ -33,7 +33,7 @@ type watchedMesh struct {
 	address string
 	// links has a goroutine of its own, which never waits for the disk.
 	links *linkWatch
-	// running has both goroutines. They end when the node begins to stop.
+	// running has the goroutines. They end when the node begins to stop.
 	running sync.WaitGroup
 
 	// saved is the content of the file of addresses.
@@ -60,7 +60,26 @@ func watchMesh(n *Node, address string, saved peerAddresses) *watchedMesh {
 	w.links = &linkWatch{node: n, oneMachine: onlyLocal(address), remembered: maps.Clone(saved)}
 	w.running.Go(w.run)
 	w.running.Go(w.links.run)
+	if c := n.config.Cluster.TLS; c != nil {
+		w.running.Go(func() { c.tryPeers(n.closed, w.otherNodes(saved), n.log) })
+	}
 	return w
+}
+
+// otherNodes returns a function for one goroutine that lists the other members of the cluster, also
+// if their links are down. It begins with the stored addresses.
+func (w *watchedMesh) otherNodes(stored peerAddresses) func() peerAddresses {
+	known := peerAddresses{}
+	maps.Copy(known, stored)
+	return func() peerAddresses {
+		img := w.node.currentImage()
+		maps.Copy(known, w.Addresses())
+		maps.DeleteFunc(known, func(n message.NodeID, address string) bool {
+			return n == w.node.config.ID || address == w.address || n >= temporaryNodeIDs ||
+				(img != nil && img.Broker(n) == nil)
+		})
+		return known
+	}
 }
 
 // Close waits for the goroutine, which writes to the data directory, and closes the mesh.
@@ -128,6 +147,8 @@ func (w *watchedMesh) logMissingMajority(img *image.Image, now time.Time) {
 	switch missing := w.node.missingMajority(); {
 	case missing == "":
 		return
+	case w.node.describePeerRefusal() != "":
+		w.node.log.Warn("this node cannot join the others for a certificate", "err", w.node.describePeerRefusal())
 	case now.Before(w.awaitsNameUntil):
 		w.node.log.Info("waiting for the other nodes: if this node's address has changed, DNS may give them the old one for 30 s",
 			"name", w.address, "err", missing)

@@ -2,12 +2,12 @@ package node
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/format/keystore"
 	"github.com/troupe-broker/troupe/internal/format/ssl"
+	"github.com/troupe-broker/troupe/internal/renewal"
 	"github.com/troupe-broker/troupe/transport/kafka/tlsconfig"
 	"github.com/troupe-broker/troupe/transport/login"
 )
@@ -34,24 +35,35 @@ type listenerTLS struct {
 	// without a limit.
 	sessionMax time.Duration
 	clients    login.Trust
+	// refusals are the handshakes of Kafka clients that have failed since a change.
+	refusals             clientRefusals
+	keyFiles, trustFiles renewal.Files[parsedStore]
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// hashes has the hash of each store from which current was made, by its kind.
-	hashes  map[string][sha256.Size]byte
-	current *tls.Config
-	// keySource and trustSource are the files or settings of the stores in use.
-	keySource, trustSource string
-	// authorities are those in current.
+	// current was made from own and trusted, which are never nil.
+	current      *tls.Config
+	own, trusted *parsedStore
+	// problem is why a start would refuse the files as they were last read.
+	problem error
+}
+
+// parsedStore is the content of a key store, or of a truststore.
+type parsedStore struct {
+	// source is the file, or the setting that has the content.
+	source string
+	keys   []tls.Certificate
+	pool   *x509.CertPool
+	// authorities are the certificates in pool.
 	authorities []*x509.Certificate
-	// skipped has the cause for each entry of the stores that cannot be used.
+	// skipped has the cause for each entry that cannot be used.
 	skipped []error
 }
 
 // readTLS returns the TLS settings of a listener. Invalid ones are refused here, rather than when
 // the first client connects.
 func (c *Config) readTLS(l setting.Layers, listener, protocol string) (*listenerTLS, error) {
-	t := &listenerTLS{listener: listener, layers: l, hashes: map[string][sha256.Size]byte{}}
+	t := &listenerTLS{listener: listener, layers: l, own: &parsedStore{}, trusted: &parsedStore{}}
 	var err error
 	versions, as := l.OfListener(listener, "ssl.enabled.protocols")
 	t.options.MinVersion, t.options.MaxVersion, err = ssl.Versions(setting.Elements(versions))
@@ -72,8 +84,10 @@ func (c *Config) readTLS(l setting.Layers, listener, protocol string) (*listener
 		t.sessionMax = setting.Duration(max(numberOf(l.OfListener(listener, "connections.max.reauth.ms")), 0))
 	}
 	t.current = t.options.Clone()
+	t.store("keystore").watch(&t.keyFiles, t.parseKeys)
+	t.store("truststore").watch(&t.trustFiles, t.parseAuthorities)
 	_, err = t.renew(time.Now())
-	for _, cause := range t.skipped {
+	for _, cause := range slices.Concat(t.own.skipped, t.trusted.skipped) {
 		c.note("%v: this entry is skipped", cause)
 	}
 	return t, err
@@ -131,90 +145,87 @@ func (t *listenerTLS) principal(c *x509.Certificate) (string, error) {
 // renew reads the files again, and uses their content if it is new. If a store is invalid, renew
 // returns an error, and the listener keeps what it has of that one. The other is still renewed.
 func (t *listenerTLS) renew(now time.Time) (changed bool, err error) {
-	own, ownErr := t.readStore("keystore")
-	trusted, trustErr := t.readStore("truststore")
+	own, ownErr := t.keyFiles.Refresh(now)
+	trusted, trustErr := t.trustFiles.Refresh(now)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.skipped = nil
-	before := t.current
-	if ownErr == nil {
-		ownErr = t.useStore("keystore", own, func(c *tls.Config) error { return t.addKey(c, own, now) })
+	t.problem = errors.Join(ownErr, trustErr)
+	own, trusted = cmp.Or(own, t.own), cmp.Or(trusted, t.trusted)
+	if own == t.own && trusted == t.trusted {
+		return false, t.problem
 	}
-	if trustErr == nil {
-		trustErr = t.useStore("truststore", trusted, func(c *tls.Config) error { return t.addAuthorities(c, trusted) })
+	t.refusals.filesChanged(now, lacksAuthority(t.trusted.authorities, trusted.authorities) ||
+		(len(t.own.keys) > 0 && hasOtherIdentity(t.own.keys[0].Leaf, own.keys[0].Leaf)))
+	if trusted != t.trusted {
+		t.clients.SetAuthorities(trusted.pool)
 	}
-	if t.current.ClientCAs != before.ClientCAs {
-		t.clients.SetAuthorities(t.current.ClientCAs)
-	}
-	return t.current != before, errors.Join(ownErr, trustErr)
+	t.own = own
+	t.trusted = trusted
+	t.current = t.options.Clone() // without the keys of session tickets, so no earlier session is resumed
+	t.current.Certificates = own.keys
+	t.current.ClientCAs = trusted.pool
+	return true, t.problem
 }
 
-// useStore replaces the current configuration if a store is new and add accepts it.
-func (t *listenerTLS) useStore(kind string, s storeContent, add func(*tls.Config) error) error {
-	hash := sha256.Sum256(s.content)
-	if hash == t.hashes[kind] {
-		return nil
-	}
-	next := t.options.Clone() // without the keys of session tickets, so no earlier session is resumed
-	next.Certificates = t.current.Certificates
-	next.ClientCAs = t.current.ClientCAs
-	if err := add(next); err != nil {
-		return err
-	}
-	t.hashes[kind] = hash
-	t.current = next
-	return nil
+// noteRefusal records a handshake that has failed for a certificate.
+func (t *listenerTLS) noteRefusal(remote net.Addr, err error) {
+	t.refusals.add(time.Now(), remote, err)
 }
 
-func (t *listenerTLS) addKey(c *tls.Config, s storeContent, now time.Time) error {
+// watch makes files stand for a store.
+func (s storeContent) watch(files *renewal.Files[parsedStore],
+	parse func(storeContent, time.Time) (*parsedStore, error)) {
+	files.Read = func() ([][]byte, error) {
+		content, err := s.read()
+		return [][]byte{content}, err
+	}
+	files.Parse = func(contents [][]byte, now time.Time) (*parsedStore, error) {
+		read := s
+		read.content = contents[0]
+		return parse(read, now)
+	}
+}
+
+func (t *listenerTLS) parseKeys(s storeContent, now time.Time) (*parsedStore, error) {
 	if s.as == "" {
-		return fmt.Errorf("listeners: %s encrypts connections and has no certificate: set ssl.keystore.location to a file with the broker's key and certificate (PEM, PKCS12 or JKS)", t.listener)
+		return nil, fmt.Errorf("listeners: %s encrypts connections and has no certificate: set ssl.keystore.location "+
+			"to a file with the broker's key and certificate (PEM, PKCS12 or JKS)", t.listener)
 	}
-	store, err := t.parse(s)
+	store, parsed, err := s.parse()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	keys, err := store.KeysFor(x509.ExtKeyUsageServerAuth)
 	if err != nil {
-		return fmt.Errorf("%s: %w", s, err)
+		return nil, fmt.Errorf("%s: %w", s, err)
 	}
 	// Each client gets the first certificate that has its server name and an algorithm that it knows.
-	c.Certificates = slices.DeleteFunc(slices.Clone(keys), func(key tls.Certificate) bool { return checkValidity(key.Leaf, now) != nil })
-	if len(c.Certificates) == 0 {
-		return fmt.Errorf("%s: %w", s, checkValidity(keys[0].Leaf, now))
+	isInvalid := func(key tls.Certificate) bool { return renewal.CheckValidity(key.Leaf, now) != nil }
+	parsed.keys = slices.DeleteFunc(slices.Clone(keys), isInvalid)
+	if len(parsed.keys) == 0 {
+		return nil, fmt.Errorf("%s: %w", s, renewal.CheckValidity(keys[0].Leaf, now))
 	}
-	t.keySource = cmp.Or(absolutePath(s.file), s.as)
-	return nil
+	return parsed, nil
 }
 
-func checkValidity(c *x509.Certificate, now time.Time) error {
-	if now.After(c.NotAfter) {
-		return fmt.Errorf("the certificate has expired at %s: renew it", c.NotAfter.UTC().Format(time.RFC3339))
-	}
-	if now.Before(c.NotBefore) {
-		return fmt.Errorf("the certificate is valid only from %s: check the clock", c.NotBefore.UTC().Format(time.RFC3339))
-	}
-	return nil
-}
-
-func (t *listenerTLS) addAuthorities(c *tls.Config, s storeContent) error {
-	if c.ClientAuth == tls.NoClientCert {
-		return nil
+func (t *listenerTLS) parseAuthorities(s storeContent, _ time.Time) (*parsedStore, error) {
+	if t.options.ClientAuth == tls.NoClientCert {
+		return &parsedStore{}, nil
 	}
 	if s.as == "" {
-		return fmt.Errorf("ssl.client.auth: clients of %s present certificates: set ssl.truststore.location to a file with the authorities that sign them", t.listener)
+		return nil, fmt.Errorf("ssl.client.auth: clients of %s present certificates: set ssl.truststore.location "+
+			"to a file with the authorities that sign them", t.listener)
 	}
-	store, err := t.parse(s)
+	store, parsed, err := s.parse()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	c.ClientCAs, err = store.Pool(x509.ExtKeyUsageClientAuth)
+	parsed.pool, err = store.Pool(x509.ExtKeyUsageClientAuth)
 	if err != nil {
-		return fmt.Errorf("%s: %w", s, err)
+		return nil, fmt.Errorf("%s: %w", s, err)
 	}
-	t.trustSource = cmp.Or(absolutePath(s.file), s.as)
-	t.authorities = store.Authorities(x509.ExtKeyUsageClientAuth)
-	return nil
+	parsed.authorities = store.Authorities(x509.ExtKeyUsageClientAuth)
+	return parsed, nil
 }
 
 // storeContent is a key store or a truststore as the settings give it.
@@ -237,25 +248,26 @@ func (s storeContent) String() string {
 	return s.as + "=" + s.file
 }
 
-func (t *listenerTLS) parse(s storeContent) (*keystore.Store, error) {
+func (s storeContent) parse() (*keystore.Store, *parsedStore, error) {
 	store, err := keystore.Parse(s.content, s.passwords)
 	wrong, ofPassword := errors.AsType[*keystore.PasswordError](err)
 	switch {
 	case ofPassword && wrong.OfKey:
-		return nil, fmt.Errorf("%s, %s: %w", s.keyPasswordAs, s, err)
+		return nil, nil, fmt.Errorf("%s, %s: %w", s.keyPasswordAs, s, err)
 	case ofPassword:
-		return nil, fmt.Errorf("%s, %s: %w", s.passwordAs, s, err)
+		return nil, nil, fmt.Errorf("%s, %s: %w", s.passwordAs, s, err)
 	case err != nil:
-		return nil, fmt.Errorf("%s: %w", s, err)
+		return nil, nil, fmt.Errorf("%s: %w", s, err)
 	}
+	parsed := &parsedStore{source: cmp.Or(absolutePath(s.file), s.as)}
 	for _, cause := range store.Skipped {
-		t.skipped = append(t.skipped, fmt.Errorf("%s: %w", s, cause))
+		parsed.skipped = append(parsed.skipped, fmt.Errorf("%s: %w", s, cause))
 	}
-	return store, nil
+	return store, parsed, nil
 }
 
-// readStore reads the "keystore" or the "truststore" of the listener.
-func (t *listenerTLS) readStore(kind string) (s storeContent, err error) {
+// store returns the settings of the "keystore" or the "truststore" of the listener.
+func (t *listenerTLS) store(kind string) (s storeContent) {
 	inline := map[string][]string{"keystore": {"ssl.keystore.key", "ssl.keystore.certificate.chain"}, "truststore": {"ssl.truststore.certificates"}}
 	location := map[string]string{"keystore": "ssl.keystore.location", "truststore": "ssl.truststore.location"}
 	password := map[string]string{"keystore": "ssl.keystore.password", "truststore": "ssl.truststore.password"}
@@ -271,23 +283,29 @@ func (t *listenerTLS) readStore(kind string) (s storeContent, err error) {
 			s.as = cmp.Or(s.as, as)
 		}
 	}
-	if s.as != "" || file == "" {
-		return s, nil
+	if s.as == "" && file != "" {
+		s.as = as
+		s.file = file
 	}
-	s.as = as
-	s.file = file
-	if info, err := os.Stat(file); err == nil && info.IsDir() && kind == "keystore" {
-		s.content, err = readKeyDirectory(as, file)
-		return s, err
+	return s
+}
+
+// read returns the content of the store as it is now.
+func (s storeContent) read() ([]byte, error) {
+	if s.file == "" {
+		return s.content, nil
 	}
-	s.content, err = readStoreFile(file)
+	if info, err := os.Stat(s.file); err == nil && info.IsDir() && !s.passwords.WithoutKeys {
+		return readKeyDirectory(s.as, s.file)
+	}
+	content, err := readStoreFile(s.file)
 	if errors.Is(err, os.ErrNotExist) {
-		return s, fmt.Errorf("%s: there is no file %s", as, file)
+		return nil, fmt.Errorf("%s: there is no file %s", s.as, s.file)
 	}
 	if err != nil {
-		return s, fmt.Errorf("%s: %w", as, err)
+		return nil, fmt.Errorf("%s: %w", s.as, err)
 	}
-	return s, nil
+	return content, nil
 }
 
 // readKeyDirectory reads a key and its certificates as Kubernetes mounts them from a TLS Secret.

@@ -91,6 +91,9 @@ func (n *Node) startReadiness() http.Readiness {
 	if reason := n.floorReason.Load(); reason != nil && *reason != "" {
 		return http.Readiness{Unready: "waiting: " + *reason}
 	}
+	if refusal := n.describePeerRefusal(); refusal != "" {
+		return http.Readiness{Unready: "starting: " + refusal}
+	}
 	if missing := n.missingMajority(); missing != "" {
 		return http.Readiness{Unready: "starting: waiting for a majority of the metadata quorum: " + missing}
 	}

@@ -327,9 +327,8 @@ func TestRevokedLogins(t *testing.T) {
 func TestAuthoritiesOfNodesAreRenewedAlone(t *testing.T) {
 	own, key := testcert.PEM(t, testcert.Sign(t, x509.Certificate{}))
 	other, _ := testcert.PEM(t, testcert.Sign(t, x509.Certificate{}))
-	c := &Credentials{files: [...]string{inFile(t, "own", string(own)), inFile(t, "key", string(key)),
-		inFile(t, "all", string(own)+string(other))}}
-	must[bool](t)(c.renew(time.Now()))
+	c := must[*Credentials](t)(readCredentials([...]string{inFile(t, "own", string(own)), inFile(t, "key", string(key)),
+		inFile(t, "all", string(own)+string(other))}, ""))
 	before := c.Config()
 	overwrite(t, c.files[1], []byte("nonsense"))
 	overwrite(t, c.files[2], own)

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -434,6 +435,7 @@ func (n *Node) collectors() []prometheus.Collector {
 	return []prometheus.Collector{n.counters, http.ClusterCollector{Node: n.config.ID, Views: n.stage},
 		expiredCollector{n}, logCollector{n.output},
 		diskCollector{n.config.ID, n.stage}, meshCollector{n.mesh}, natsCollector{n.nats}, healthCollector{n},
+		certificateCollector{n},
 		spaceCollector{n}, linkCollector{n}, http.RackCollector{Traffic: n.rackTraffic},
 		registryCollector{n}, storeCollector{n}, &n.schemaRefusals, n.clientMetrics}
 }
@@ -448,7 +450,7 @@ func (n *Node) listenerOptions(i int, shared kafka.Options) kafka.Options {
 	o.Listener = one.Name
 	o.SASL = one.sasl
 	if one.tls != nil {
-		o.TLS = &kafka.TLS{Config: one.tls.Config, Principal: one.tls.principal}
+		o.TLS = &kafka.TLS{Config: one.tls.Config, Principal: one.tls.principal, Refused: one.tls.noteRefusal}
 		// As in Kafka, connections.max.reauth.ms holds only for SASL.
 		o.TLS.Watch = one.tls.clients.Watcher(n.log, one.Name, 0)
 	}
@@ -506,7 +508,8 @@ func (n *Node) awaitReady() error {
 		case answer := <-began:
 			s, ok := answer.(*message.Serving)
 			if !ok {
-				return fmt.Errorf("the broker was not ready within %s: its log lines say what it is waiting for", readyTimeout)
+				return fmt.Errorf("the broker was not ready within %s: %s", readyTimeout,
+					cmp.Or(n.describePeerRefusal(), "its log lines say what it is waiting for"))
 			}
 			if s.Code != message.AwaitsFloor {
 				return problemError(s.Problem)

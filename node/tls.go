@@ -2,17 +2,19 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
+	"net"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/format/keystore"
+	"github.com/troupe-broker/troupe/internal/renewal"
 )
 
 // The settings of TLS between nodes: all three, or none.
@@ -30,34 +32,58 @@ var tlsSettings = [...]string{tlsCertificate, tlsKey, tlsAuthority}
 type Credentials struct {
 	// files are in the order of tlsSettings.
 	files [len(tlsSettings)]string
+	// host is the name by which other nodes dial this one; empty if it is unknown.
+	host        string
+	keyFiles    renewal.Files[tls.Certificate]
+	trustedFile renewal.Files[nodeAuthorities]
+	trials      peerTrials
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// content is that of the files from which current was made.
-	content [len(tlsSettings)][]byte
+	// current was made from key and trusted.
 	current *tls.Config
+	key     *tls.Certificate
+	trusted *nodeAuthorities
+	// problem is why a start would refuse the files as they were last read.
+	problem error
 	// onRenew are called with each new configuration.
 	onRenew []func(*tls.Config) error
 }
 
+// nodeAuthorities is the content of cluster.tls.authority.
+type nodeAuthorities struct {
+	ofServers, ofClients *x509.CertPool
+	all                  []*x509.Certificate
+}
+
 // clusterTLS reads the credentials; nil if none are configured. Invalid ones are refused here,
 // rather than when the first connection fails.
-func clusterTLS(l setting.Layers) (*Credentials, error) {
-	c, missing, given := &Credentials{}, "", false
+func clusterTLS(l setting.Layers, advertised string) (*Credentials, error) {
+	var files [len(tlsSettings)]string
 	for i, name := range tlsSettings {
-		c.files[i] = l.Text(name)
-		if c.files[i] != "" {
-			given = true
-		} else if missing == "" {
-			missing = name
-		}
+		files[i] = l.Text(name)
 	}
-	switch {
-	case !given:
+	switch missing := slices.Index(files[:], ""); {
+	case files == [len(tlsSettings)]string{}:
 		return nil, nil
-	case missing != "":
-		return nil, fmt.Errorf("%s is not set: TLS between nodes needs %s, %s and %s", missing, tlsCertificate, tlsKey, tlsAuthority)
+	case missing >= 0:
+		return nil, fmt.Errorf("%s is not set: TLS between nodes needs %s, %s and %s",
+			tlsSettings[missing], tlsCertificate, tlsKey, tlsAuthority)
 	}
+	return readCredentials(files, advertised)
+}
+
+func readCredentials(files [len(tlsSettings)]string, advertised string) (*Credentials, error) {
+	c := &Credentials{files: files}
+	if host, _, err := net.SplitHostPort(advertised); err == nil && !unspecified(host) {
+		c.host = host
+	}
+	c.keyFiles.Name = fmt.Sprintf("%s=%s, %s=%s", tlsCertificate, files[0], tlsKey, files[1])
+	c.keyFiles.Read = renewal.Reader(readStoreFile, files[0], files[1])
+	c.keyFiles.Parse = parseNodeKey
+	c.trustedFile.Name = tlsAuthority + "=" + files[2]
+	c.trustedFile.Read = renewal.Reader(readStoreFile, files[2])
+	c.trustedFile.Parse = parseNodeAuthorities
 	_, err := c.renew(time.Now())
 	return c, err
 }
@@ -81,44 +107,40 @@ func (c *Credentials) renew(now time.Time) (changed bool, err error) {
 	if c == nil {
 		return false, nil
 	}
-	var content [len(tlsSettings)][]byte
-	for i, file := range c.files {
-		var unread error
-		content[i], unread = os.ReadFile(file)
-		if unread != nil && err == nil {
-			err = fmt.Errorf("%s: %w", tlsSettings[i], unread)
-		}
-	}
+	key, keyErr := c.keyFiles.Refresh(now)
+	trusted, trustErr := c.trustedFile.Refresh(now)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	before := c.current
-	if err == nil {
-		err = c.use(content, now)
+	c.problem = cmp.Or(keyErr, trustErr)
+	if c.problem == nil {
+		c.problem = c.use(key, trusted, now)
 	}
-	if err != nil && before != nil && c.current == before {
-		// err has the cause if these fail, too.
-		_ = c.use([...][]byte{c.content[0], c.content[1], content[2]}, now)
-		_ = c.use([...][]byte{content[0], content[1], c.content[2]}, now)
+	if before != nil && c.current == before { // the problem has the cause if these fail, too
+		if trustErr == nil {
+			_ = c.use(c.key, trusted, now)
+		}
+		if keyErr == nil {
+			_ = c.use(key, c.trusted, now)
+		}
 	}
-	return c.current != before, err
+	return c.current != before, c.problem
 }
 
-// use replaces the current configuration if the content is new and valid.
-func (c *Credentials) use(content [len(tlsSettings)][]byte, now time.Time) error {
-	if c.current != nil && slices.EqualFunc(content[:], c.content[:], bytes.Equal) {
+// use replaces the current configuration if the parts are new and fit each other.
+func (c *Credentials) use(key *tls.Certificate, trusted *nodeAuthorities, now time.Time) (err error) {
+	if key == c.key && trusted == c.trusted {
 		return nil
 	}
-	next, err := c.parse(content)
-	if err == nil && c.current != nil && verifyChain(c.current, now) == nil {
-		err = verifyChain(next, now)
+	if err := c.verify(key, trusted, now); err != nil {
+		return fmt.Errorf("%s=%s: other nodes would refuse it: %w", tlsCertificate, c.files[0], err)
 	}
-	if err != nil {
-		return err
-	}
-	c.content = content
-	c.current = next
+	c.key = key
+	c.trusted = trusted
+	c.current = &tls.Config{Certificates: []tls.Certificate{*key}, RootCAs: trusted.ofServers,
+		ClientCAs: trusted.ofClients, ClientAuth: tls.RequireAndVerifyClientCert, MinVersion: tls.VersionTLS13}
 	for _, use := range c.onRenew {
-		err = errors.Join(err, use(next))
+		err = errors.Join(err, use(c.current))
 	}
 	return err
 }
@@ -142,52 +164,58 @@ func (c *Credentials) serverConfig() *tls.Config {
 	return server
 }
 
-func (c *Credentials) parse(content [len(tlsSettings)][]byte) (*tls.Config, error) {
-	config := &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert, MinVersion: tls.VersionTLS13}
-	own, err := keystore.Parse(bytes.Join(content[:2], []byte("\n")), keystore.Passwords{})
+func parseNodeKey(contents [][]byte, _ time.Time) (*tls.Certificate, error) {
+	var keys []tls.Certificate
+	own, err := keystore.Parse(bytes.Join(contents, []byte("\n")), keystore.Passwords{})
 	if err == nil {
-		config.Certificates, err = own.KeysFor(x509.ExtKeyUsageServerAuth)
+		keys, err = own.KeysFor(x509.ExtKeyUsageServerAuth)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s=%s, %s=%s: %w: name PEM files of a certificate and its key", tlsCertificate, c.files[0], tlsKey, c.files[1], err)
+		return nil, fmt.Errorf("%w: name PEM files of a certificate and its key", err)
 	}
-	trusted, err := keystore.Parse(content[2], keystore.Passwords{WithoutKeys: true})
-	if err == nil {
-		config.RootCAs, err = trusted.Pool(x509.ExtKeyUsageServerAuth)
-	}
-	if err == nil {
-		config.ClientCAs, err = trusted.Pool(x509.ExtKeyUsageClientAuth)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s=%s: there is no certificate in it that can be used (%w): name a PEM file of the nodes' authorities",
-			tlsAuthority, c.files[2], err)
-	}
-	config.Certificates = config.Certificates[:1]
-	return config, nil
+	return &keys[0], nil
 }
 
-// verifyChain returns why other nodes with the same authorities would refuse this one; nil if they
-// would not.
-func verifyChain(c *tls.Config, now time.Time) error {
-	chain, err := parseChain(c)
+func parseNodeAuthorities(contents [][]byte, _ time.Time) (*nodeAuthorities, error) {
+	a := &nodeAuthorities{}
+	store, err := keystore.Parse(contents[0], keystore.Passwords{WithoutKeys: true})
+	if err == nil {
+		a.all = store.Trusted
+		a.ofServers, err = store.Pool(x509.ExtKeyUsageServerAuth)
+	}
+	if err == nil {
+		a.ofClients, err = store.Pool(x509.ExtKeyUsageClientAuth)
+	}
 	if err != nil {
+		return nil, fmt.Errorf("there is no certificate in it that can be used (%w): "+
+			"name a PEM file of the nodes' authorities", err)
+	}
+	return a, nil
+}
+
+// verify makes the checks of another node with the same authorities. A node is server and client.
+func (c *Credentials) verify(key *tls.Certificate, trusted *nodeAuthorities, now time.Time) error {
+	if err := renewal.CheckValidity(key.Leaf, now); err != nil {
 		return err
 	}
-	between := x509.NewCertPool()
-	for _, one := range chain[1:] {
-		between.AddCert(one)
+	options := x509.VerifyOptions{Roots: trusted.ofServers, Intermediates: x509.NewCertPool(), CurrentTime: now}
+	for _, one := range renewal.Chains([]tls.Certificate{*key}) {
+		options.Intermediates.AddCert(one)
 	}
-	_, err = chain[0].Verify(x509.VerifyOptions{Roots: c.RootCAs, Intermediates: between, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
-	return err
-}
-
-func parseChain(c *tls.Config) (all []*x509.Certificate, err error) {
-	for _, der := range c.Certificates[0].Certificate {
-		one, err := x509.ParseCertificate(der)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, one)
+	_, err := key.Leaf.Verify(options)
+	if err == nil {
+		options.Roots = trusted.ofClients
+		options.KeyUsages = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
+		_, err = key.Leaf.Verify(options)
 	}
-	return all, nil
+	if invalid, is := errors.AsType[x509.CertificateInvalidError](err); is && invalid.Reason == x509.IncompatibleUsage {
+		return fmt.Errorf("%w: issue it for both server and client authentication", err)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: add its CA to %s on all nodes", err, tlsAuthority)
+	}
+	if err := key.Leaf.VerifyHostname(c.host); err != nil && c.host != "" {
+		return fmt.Errorf("%w: issue it for %s, which this node advertises", err, c.host)
+	}
+	return nil
 }

@@ -136,6 +136,54 @@ func TestTLSBetweenNodesIsAllOrNothing(t *testing.T) {
 	}
 }
 
+// TestCheckRefusesWhatOtherNodesWould also covers starts and renewals, which share the check.
+func TestCheckRefusesWhatOtherNodesWould(t *testing.T) {
+	loopback := []net.IP{net.IPv4(127, 0, 0, 1)}
+	other, _ := testcert.PEM(t, testcert.Sign(t, x509.Certificate{}))
+	for want, template := range map[string]x509.Certificate{
+		"":                       {IPAddresses: loopback},
+		"add its CA":             {IPAddresses: loopback},
+		"has expired":            {IPAddresses: loopback, NotAfter: time.Now().Add(-time.Minute)},
+		"both server and client": {IPAddresses: loopback, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}},
+		"issue it for 127.0.0.1": {DNSNames: []string{"localhost"}},
+	} {
+		own, key := testcert.PEM(t, testcert.Sign(t, template))
+		trusted := own
+		if want == "add its CA" {
+			trusted = other
+		}
+		lines := []string{"cluster.listen=127.0.0.1:6222", tlsCertificate + "=" + inFile(t, "own", string(own)),
+			tlsKey + "=" + inFile(t, "key", string(key)), tlsAuthority + "=" + inFile(t, "ca", string(trusted))}
+		findings := must[[]Finding](t)(CheckFile(inFile(t, "server.properties", strings.Join(lines, "\n"))))
+		wrong := slices.DeleteFunc(findings, func(f Finding) bool { return f.Status != Wrong })
+		if want == "" && len(wrong) == 0 {
+			continue
+		}
+		if want == "" || len(wrong) != 1 || wrong[0].Setting != tlsCertificate ||
+			!strings.Contains(wrong[0].Note, want) {
+			t.Errorf("got %+v, want %q", wrong, want)
+		}
+	}
+}
+
+func TestClientsAreBlamedOnlyOnARecentChange(t *testing.T) {
+	var r clientRefusals
+	now := time.Now()
+	isReportedAfter := func(pause time.Duration) bool {
+		r.add(now, &net.TCPAddr{}, errors.New("bad certificate"))
+		return r.describe(now.Add(pause)) != ""
+	}
+	if r.filesChanged(now, false); isReportedAfter(0) {
+		t.Error("a failure counts after a plain renewal")
+	}
+	if r.filesChanged(now, true); !isReportedAfter(0) || isReportedAfter(2*refusalMemory) {
+		t.Error("a failure after a new CA must count while it is recent")
+	}
+	if now = now.Add(2 * refusalsAfterChange); isReportedAfter(0) {
+		t.Error("a failure counts long after the change")
+	}
+}
+
 func TestANodeWithoutTLSIsNamed(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -6,19 +6,17 @@ import (
 	"crypto/x509"
 	"path/filepath"
 	"slices"
+	"strings"
+	"sync"
+	"time"
 
-	"github.com/troupe-broker/troupe/internal/format/keystore"
+	"github.com/troupe-broker/troupe/internal/renewal"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 	"github.com/troupe-broker/troupe/transport/login"
 )
 
-const (
-	// clusterPortName names the ports for other nodes in a report.
-	clusterPortName = "CLUSTER"
-	// authoritiesMax is how many authorities of a port are reported: those that expire first. A trust
-	// store may have all public ones.
-	authoritiesMax = 20
-)
+// clusterPortName names the ports for other nodes in a report.
+const clusterPortName = "CLUSTER"
 
 // openPorts returns the ports of a node that has started.
 func (n *Node) openPorts() (all []vitals.Port) {
@@ -68,34 +66,58 @@ func (c *Config) certificates() (all []vitals.Certificate) {
 
 func (t *listenerTLS) certificates(port string) []vitals.Certificate {
 	t.mu.Lock()
-	defer t.mu.Unlock()
-	return slices.Concat(describeChains(port, t.keySource, t.current.Certificates), describeAuthorities(port, t.trustSource, t.authorities))
+	own, trusted := t.own, t.trusted
+	t.mu.Unlock()
+	return slices.Concat(describeChains(port, own.source, own.keys),
+		describeAuthorities(port, trusted.source, trusted.authorities))
 }
 
 func (c *Credentials) certificates() []vitals.Certificate {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	all := describeChains(clusterPortName, absolutePath(c.files[0]), c.current.Certificates)
-	if trusted, err := keystore.Parse(c.content[2], keystore.Passwords{WithoutKeys: true}); err == nil {
-		all = append(all, describeAuthorities(clusterPortName, absolutePath(c.files[2]), trusted.Trusted)...)
+	return slices.Concat(describeChains(clusterPortName, absolutePath(c.files[0]), c.current.Certificates),
+		describeAuthorities(clusterPortName, absolutePath(c.files[2]), c.trusted.all))
+}
+
+// certificateProblems returns why a start or a new connection would fail.
+func (n *Node) certificateProblems() (all []vitals.CertificateProblem) {
+	add := func(kind vitals.CertificateProblemKind, port, cause string) {
+		if cause != "" {
+			all = append(all, vitals.CertificateProblem{Kind: kind, Port: port, Cause: cause})
+		}
+	}
+	for _, l := range n.config.openListeners() {
+		if l.tls != nil && l.tls.listener == l.Name {
+			add(vitals.UnusableFiles, l.Name, describeGuarded(&l.tls.mu, &l.tls.problem))
+			add(vitals.RefusedClients, l.Name, l.tls.refusals.describe(time.Now()))
+		}
+	}
+	if c := n.config.Cluster.TLS; c != nil {
+		add(vitals.UnusableFiles, clusterPortName, describeGuarded(&c.mu, &c.problem))
+		all = append(all, c.trials.problems()...)
 	}
 	return all
 }
 
+// describeGuarded returns an error that a mutex guards as one line; empty for nil.
+func describeGuarded(mu *sync.Mutex, err *error) string {
+	mu.Lock()
+	defer mu.Unlock()
+	if *err == nil {
+		return ""
+	}
+	return strings.ReplaceAll((*err).Error(), "\n", "; ")
+}
+
 func describeChains(port, source string, keys []tls.Certificate) (all []vitals.Certificate) {
-	for _, key := range keys {
-		for _, der := range key.Certificate {
-			if c, err := x509.ParseCertificate(der); err == nil {
-				all = append(all, describeCertificate(port, source, c))
-			}
-		}
+	for _, c := range renewal.Chains(keys) {
+		all = append(all, describeCertificate(port, source, c))
 	}
 	return all
 }
 
 func describeAuthorities(port, source string, trusted []*x509.Certificate) (all []vitals.Certificate) {
-	trusted = slices.SortedFunc(slices.Values(trusted), func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
-	for _, c := range trusted[:min(len(trusted), authoritiesMax)] {
+	for _, c := range renewal.FirstToExpire(trusted) {
 		one := describeCertificate(port, source, c)
 		one.Authority = true
 		all = append(all, one)
@@ -108,7 +130,8 @@ func describeCertificate(port, source string, c *x509.Certificate) vitals.Certif
 	if len(c.DNSNames) > 0 {
 		subject = cmp.Or(subject, c.DNSNames[0])
 	}
-	return vitals.Certificate{Port: port, Subject: subject, NotBefore: c.NotBefore, NotAfter: c.NotAfter, Source: source}
+	return vitals.Certificate{Port: port, Subject: subject, NotBefore: c.NotBefore, NotAfter: c.NotAfter,
+		Source: source, Fingerprint: renewal.Fingerprint(c)}
 }
 
 // absolutePath returns a path that means the same in another directory. An empty one stays empty.

@@ -35,6 +35,7 @@
 //   - The scheme comes from X-Forwarded-Proto or Forwarded. With single sign-on, the scheme of the
 //     configured url decides.
 //   - The standalone console answers /healthz at the root and below the base path, without a login.
+//     Its /metrics has only the expiry of its certificates, and needs none either.
 //     It returns 200 even while the brokers or the identity provider are down.
 //
 // # Pages

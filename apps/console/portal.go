@@ -11,10 +11,12 @@ import (
 	"github.com/troupe-broker/troupe/apps/console/config"
 	"github.com/troupe-broker/troupe/apps/console/sso"
 	"github.com/troupe-broker/troupe/apps/console/web"
+	"github.com/troupe-broker/troupe/internal/renewal"
 )
 
 const (
-	healthPath = "/healthz"
+	healthPath  = "/healthz"
+	metricsPath = "/metrics"
 	// clustersPath precedes the name of a cluster, if there are several.
 	clustersPath = "/clusters/"
 )
@@ -52,7 +54,7 @@ func NewPortal(ctx context.Context, o Options, members []Member, provider *sso.P
 
 func isPortalPath(path string) bool {
 	name, _ := splitCluster(path)
-	return path == healthPath || path == signOnPath || path == sso.CallbackPath || name != ""
+	return path == healthPath || path == metricsPath || path == signOnPath || path == sso.CallbackPath || name != ""
 }
 
 // splitCluster returns the name of the cluster in an address, which may be empty, and the rest.
@@ -82,6 +84,9 @@ func (p *Portal) ServeHTTP(w http.ResponseWriter, raw *http.Request) {
 	switch {
 	case path == healthPath:
 		_, _ = io.WriteString(w, "alive\n")
+	case path == metricsPath:
+		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+		renewal.WriteMetrics(w)
 	case path == "" && name != "":
 		web.Redirect(w, "./"+url.PathEscape(name)+"/")
 	case p.front.site().ServeAsset(w, r):

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-broker/troupe/apps/callers"
 	"github.com/troupe-broker/troupe/internal/client/metric"
+	"github.com/troupe-broker/troupe/internal/renewal"
 )
 
 // readinessAge is how long the result of a check of the brokers counts.
@@ -56,6 +57,7 @@ func (m *monitor) serveMetrics(w http.ResponseWriter, _ *http.Request) {
 	m.countsMu.Lock()
 	m.counts.Print(&body)
 	m.countsMu.Unlock()
+	renewal.WriteMetrics(&body)
 	respond(w, http.StatusOK, "text/plain; version=0.0.4; charset=utf-8", body.Bytes())
 }
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
@@ -17,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/console/config"
 	"github.com/troupe-broker/troupe/internal/memory"
 	"github.com/troupe-broker/troupe/internal/memory/shares"
+	"github.com/troupe-broker/troupe/internal/renewal"
 	"github.com/troupe-broker/troupe/transport/audit"
 	"github.com/troupe-broker/troupe/transport/http"
 )
@@ -83,7 +83,8 @@ There are three ways to log in:
 	flags.StringVar(&f.connect, "connect", "", "the `URL` of a worker of troupe connect or Kafka Connect, or several with commas")
 	flags.StringVar(&f.connectCA, "connect-ca", "", "the PEM `file` with the authority of the workers' certificates")
 	flags.StringSliceVar(&f.hosts, "hosts", nil, "the `names` or URLs under which other machines and proxies are served, separated by commas")
-	flags.StringVar(&f.cert, "https-cert", "", "the PEM `file` with the certificate for browsers")
+	flags.StringVar(&f.cert, "https-cert", "",
+		"the PEM `file` with the certificate for browsers; it is read again when it changes")
 	flags.StringVar(&f.key, "https-key", "", "the PEM `file` with its private key, unless it is in the same one")
 	flags.StringVar(&f.configPath, "config", "", "a YAML `file` that configures single sign-on (OIDC), roles, data masking and several clusters")
 	flags.StringVar(&f.name, "name", "", "the cluster's `name`, shown on every page and confirmation")
@@ -108,7 +109,7 @@ func (f *consoleFlags) run(c *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	security.TLS, err = f.encryption()
+	security.TLS, err = httpsConfig(f.cert, f.key, log)
 	if err != nil {
 		return err
 	}
@@ -172,19 +173,20 @@ func (f *consoleFlags) applyURL(hosts *console.Hosts) (err error) {
 	return nil
 }
 
-// encryption returns nil if browsers use no TLS.
-func (f *consoleFlags) encryption() (*tls.Config, error) {
-	if f.cert == "" && f.key != "" {
-		return nil, usagef("--https-key %s needs the certificate that belongs to it: name it with --https-cert", f.key)
+// httpsConfig returns the TLS of the console or the proxy; nil without a certificate.
+func httpsConfig(certificate, key string, log *slog.Logger) (*tls.Config, error) {
+	if certificate == "" && key != "" {
+		return nil, usagef("--https-key %s needs the certificate that belongs to it: name it with --https-cert", key)
 	}
-	if f.cert == "" {
+	if certificate == "" {
 		return nil, nil
 	}
-	certificate, err := tls.LoadX509KeyPair(f.cert, cmp.Or(f.key, f.cert))
+	port := renewal.Port{Flags: "--https-cert and --https-key", Certificate: certificate, Key: key, Log: log}
+	config, err := port.Config()
 	if err != nil {
-		return nil, usagef("--https-cert %s: %w: it and --https-key are PEM files, and the key has no password", f.cert, err)
+		return nil, usageError{err}
 	}
-	return &tls.Config{Certificates: []tls.Certificate{certificate}}, nil
+	return config, nil
 }
 
 // localURL returns the address at which this machine finds the console or the proxy.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe-broker/troupe/apps/callers"
-	"github.com/troupe-broker/troupe/apps/connect/worker/rest"
 	"github.com/troupe-broker/troupe/apps/console"
 	"github.com/troupe-broker/troupe/apps/proxy"
 	"github.com/troupe-broker/troupe/internal/format/when"
@@ -72,11 +70,12 @@ func (f *proxyFlags) run(c *cobra.Command) error {
 		return err
 	}
 	hosts, err := f.check(brokers.HasOwnLogin)
-	if err == nil && f.cert != "" {
-		security.TLS, err = rest.WatchCertificate("--https-cert and --https-key", f.cert, cmp.Or(f.key, f.cert), log)
-	}
 	if err != nil {
 		return usageError{err}
+	}
+	security.TLS, err = httpsConfig(f.cert, f.key, log)
+	if err != nil {
+		return err
 	}
 	stopped := stopOnSignal(c.Context(), c.ErrOrStderr(), nil)
 	server, err := http.ListenForClients(http.ClientOptions{Name: proxy.Listener, Setting: "--listen", Flag: "--listen",
@@ -115,8 +114,6 @@ func (f *proxyFlags) check(hasOwnLogin bool) (hosts console.Hosts, err error) {
 	case hasOwnLogin && (len(hosts.Listed) > 0 || !callers.IsThisMachine(hosts.Own)):
 		err = errors.New("with a login of its own the proxy serves this machine only: leave out --hosts and " +
 			"listen on localhost, or leave out users, tokens and client certificates, so that callers log in")
-	case f.key != "" && f.cert == "":
-		err = fmt.Errorf("--https-key %s needs the certificate that belongs to it: name it with --https-cert", f.key)
 	case f.timeout < time.Second || f.timeout > time.Hour:
 		err = errors.New("--timeout must be between 1s and 1h")
 	}

@@ -55,7 +55,7 @@ func (f *clusterFacts) diagnose() Diagnosis {
 	}
 	checks = append(checks, f.checkDisks, f.checkDamage, f.checkCertificates, f.checkClocks, f.checkPorts, f.checkUploads,
 		f.checkCopies, f.checkStoreAgreement, f.checkObjects, f.checkRestores, f.checkBackupAge, f.checkClientState,
-		f.checkMemory)
+		f.checkMemory, f.checkRefusedCertificates)
 	findings := foldClientFindings(f.withoutRestoredCommits(f.weighHolds()))
 	for _, check := range checks {
 		findings = append(findings, check()...)
@@ -126,7 +126,12 @@ func noBrokerFinding(err error) Finding {
 	found := Finding{Kind: FindingNoBroker, Severity: SeverityCritical, Summary: "No broker answers.", Evidence: []string{err.Error() + "."},
 		Remedy: "Start the nodes, or correct the address."}
 	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
+	_, isUntrusted := errors.AsType[x509.UnknownAuthorityError](err)
 	switch {
+	case isUntrusted:
+		found.Kind = FindingCertificateRefused
+		found.Summary = "No broker can be used, because this client does not trust the CA of its certificate."
+		found.Remedy = "Add that CA to the truststores of all clients, or give the nodes their old certificates again."
 	case isInvalid && invalid.Reason == x509.Expired:
 		found.Kind = FindingCertificate
 		found.Summary = "No broker can be used, because its certificate is not valid at this time."

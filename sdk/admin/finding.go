@@ -160,6 +160,8 @@ const (
 	FindingPartitionSkew       FindingKind = "partition-skew"
 	FindingHotPartition        FindingKind = "hot-partition"
 
+	FindingCertificateRefused FindingKind = "certificate-refused"
+
 	FindingMemoryFull              FindingKind = "memory-full"
 	FindingTooManyProducers        FindingKind = "too-many-producers"
 	FindingTooManyGroups           FindingKind = "too-many-groups"
@@ -180,7 +182,7 @@ func sortByHarm(findings []Finding) {
 		FindingNodeCutOff, FindingLinkDown, FindingLinkCongested, FindingNATSRouteDown, FindingSharedAddress,
 		FindingNodeDown, FindingNodeSilent, FindingNoReport, FindingNodeOnProbation, FindingNoLeader,
 		FindingBelowMinISR, FindingBelowMinRacks, FindingStoreMismatch, FindingStoreLost, FindingDamagedObject, FindingStoreDown, FindingUploadsBehind,
-		FindingDamagedLog, FindingSlowDisk, FindingDiskSaturated, FindingCertificate,
+		FindingDamagedLog, FindingSlowDisk, FindingDiskSaturated, FindingCertificate, FindingCertificateRefused,
 		FindingHangingTransaction, FindingBlockedRebalance, FindingStuckConsumer,
 		FindingStateTopicExpires, FindingExpiredOnArrival, FindingUnreadRecords, FindingGrowingLag,
 		FindingMemoryFull, FindingTooManyProducers, FindingTooManyGroups, FindingTooManyTransactionalIDs,

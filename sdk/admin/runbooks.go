@@ -26,6 +26,7 @@ var runbooks = map[FindingKind]string{
 	FindingQueueHoldsRetention:     "queue-holds-retention",
 	FindingBudgetFull:              "budget-full",
 	FindingBudgetFilling:           "budget-full",
+	FindingCertificateRefused:      "refused-certificate",
 	FindingStateTopicExpires:       "state-topics",
 	FindingExpiredOnArrival:        "expiring-records",
 }

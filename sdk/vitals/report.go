@@ -29,6 +29,8 @@ type Report struct {
 	Store *Store `json:"store,omitempty"`
 	// Probations are the probations of all nodes, as this node's metadata has them.
 	Probations []Probation `json:"probations,omitempty"`
+	// CertificateProblems is empty for nodes up to 0.7.0.
+	CertificateProblems []CertificateProblem `json:"certificate_problems,omitempty"`
 	// Racks is zero for a node without broker.rack, and for nodes up to 0.6.0.
 	Racks RackTraffic `json:"racks,omitzero"`
 	Network
@@ -106,6 +108,8 @@ type Certificate struct {
 	NotAfter  time.Time `json:"not_after"`
 	// Source is the file, or the setting that has the certificate itself.
 	Source string `json:"source"`
+	// Fingerprint is the start of its SHA-256 in hex; empty for nodes up to 0.7.0.
+	Fingerprint string `json:"fingerprint,omitempty"`
 }
 
 // PortKind is what a port speaks.

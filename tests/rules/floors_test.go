@@ -45,7 +45,8 @@ const (
 	// memoryShares matches the table that divides a memory limit.
 	memoryShares = "internal/memory/shares"
 	// shared matches what both the broker and its clients may import.
-	shared = "internal/format/.*|internal/protocol(/lag|/progress)?|internal/memory(/shares)?|sdk/vitals"
+	shared = "internal/format/.*|internal/protocol(/lag|/progress)?|internal/memory(/shares)?|" +
+		"internal/renewal|sdk/vitals"
 	// clients matches the SDK without the packages that contain a broker, and all that it stands on.
 	clients = shared + "|internal/client(/.*)?|internal/registry/.*|sdk|sdk/(admin|schema|streams)(/.*)?"
 	// connectors matches the types of connectors, their runtime and the connectors themselves.
@@ -57,7 +58,9 @@ var layers = []layer{
 	{name: "stored values", packages: []string{storedValues}, allowed: []string{storedValues}, forbidden: append(environment, "net/http")},
 	{name: "persistence", packages: []string{"persistence/.*"}, allowed: []string{"persistence/.*"}},
 	{name: "schema formats", packages: []string{schemaFormats}, allowed: []string{schemaFormats}, forbidden: append(environment, "net/http")},
-	{name: "TLS of clients", packages: []string{"internal/format/ssl"}, allowed: []string{"internal/format/keystore"}},
+	{name: "TLS of clients", packages: []string{"internal/format/ssl"},
+		allowed: []string{"internal/format/keystore", "internal/renewal"}},
+	{name: "renewal of certificates", packages: []string{"internal/renewal"}},
 	{name: "patterns of settings", packages: []string{"internal/format/pattern"},
 		allowed: []string{"internal/format/text"}, forbidden: environment},
 	{name: "units of settings", packages: []string{"internal/format/units"},

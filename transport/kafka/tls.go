@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -24,6 +25,8 @@ type TLS struct {
 	// Watch has end called once the certificate of a connection no longer counts, unless stop was
 	// called. nil: certificates count for ever.
 	Watch func(c *tls.Conn, end func()) (stop func())
+	// Refused is called if either side has refused the other's certificate. It may be nil.
+	Refused func(remote net.Addr, err error)
 }
 
 // slotConn is a TCP connection that gives up its handshake's slot while it reads or writes, since
@@ -84,6 +87,9 @@ func (s *socket) shakeHands() (principal string, err error) {
 	below.setHasSlot(false)
 	allHandshakes.end()
 	if err != nil {
+		if refused := s.listener.opts.TLS.Refused; refused != nil && isAboutCertificate(encrypted, err) {
+			refused(encrypted.RemoteAddr(), err)
+		}
 		return "", handshakeError(err)
 	}
 	if err := s.conn.SetDeadline(time.Time{}); err != nil {
@@ -95,6 +101,14 @@ func (s *socket) shakeHands() (principal string, err error) {
 		return "", nil
 	}
 	return s.listener.opts.TLS.Principal(chain[0])
+}
+
+// isAboutCertificate reports whether a handshake was refused after both sides had agreed on a
+// cipher suite. Only the certificates are left to check then.
+func isAboutCertificate(conn *tls.Conn, err error) bool {
+	breaks := []error{io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, syscall.ECONNRESET, syscall.EPIPE}
+	hasBroken := isTimeout(err) || slices.ContainsFunc(breaks, func(one error) bool { return errors.Is(err, one) })
+	return conn.ConnectionState().CipherSuite != 0 && !hasBroken
 }
 
 // handshakeError adds the remedy to the usual causes of a failed handshake.

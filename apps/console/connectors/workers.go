@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/apps/connect/worker/rest/client"
-	"github.com/troupe-broker/troupe/apps/console/trust"
 	"github.com/troupe-broker/troupe/apps/console/web"
+	"github.com/troupe-broker/troupe/internal/format/ssl"
 )
 
 // Workers are those that the operator has named. A nil *Workers stands for none.
@@ -34,7 +34,7 @@ func NewWorkers(urls, authorityFile string) (w *Workers, err error) {
 	var flags []string
 	if authorityFile != "" {
 		flags = []string{"--ca", authorityFile}
-		options.TLS, err = trust.File(authorityFile)
+		options.TLS, err = ssl.Trusting(authorityFile)
 		if err != nil {
 			return nil, fmt.Errorf("the workers' CA: %w", err)
 		}

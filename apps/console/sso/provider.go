@@ -25,7 +25,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
-	"github.com/troupe-broker/troupe/apps/console/trust"
+	"github.com/troupe-broker/troupe/internal/format/ssl"
 )
 
 const (
@@ -71,7 +71,7 @@ func New(c Config, consoleURL string) (*Provider, error) {
 	}
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute}
 	if c.CA != "" {
-		transport.TLSClientConfig, err = trust.File(c.CA)
+		transport.TLSClientConfig, err = ssl.Trusting(c.CA)
 		if err != nil {
 			return nil, fmt.Errorf("oidc.ca: %w", err)
 		}
@@ -85,7 +85,7 @@ func New(c Config, consoleURL string) (*Provider, error) {
 		c.Scopes = append([]string{oidc.ScopeOpenID}, c.Scopes...)
 	}
 	return &Provider{ConsoleURL: own, config: c, secret: secret, key: rand.Text(),
-		http: &http.Client{Transport: transport, Timeout: requestTimeout}}, nil
+		http: &http.Client{Transport: ssl.Renewing(transport), Timeout: requestTimeout}}, nil
 }
 
 // SessionLifetime returns how long a login lasts.

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/console"
 	"github.com/troupe-broker/troupe/apps/console/web"
 	"github.com/troupe-broker/troupe/internal/client/tagged"
+	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/transport/nats/rights"
 )
@@ -61,7 +62,7 @@ func (l *userLogin) dialNATS(address *url.URL, options []nats.Option) (*nats.Con
 		options = append(options, nats.UserInfo(user, l.Property("sasl.password")),
 			nats.CustomInboxPrefix(rights.OwnInbox("User:"+user)))
 	}
-	if brokers := l.cluster.Brokers.Encryption; brokers != nil {
+	if brokers := ssl.Current(l.cluster.Brokers.Encryption); brokers != nil {
 		options = append(options, func(o *nats.Options) error {
 			o.TLSConfig = &tls.Config{RootCAs: brokers.RootCAs, Certificates: brokers.Certificates,
 				GetClientCertificate: brokers.GetClientCertificate}

@@ -6,8 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,6 +15,8 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"github.com/troupe-broker/troupe/internal/format/ssl"
 )
 
 const (
@@ -38,18 +38,15 @@ func InCluster() (*Client, error) {
 		return nil, errors.New("this command only runs in a Kubernetes pod: KUBERNETES_SERVICE_HOST is not set")
 	}
 	namespace, namespaceErr := os.ReadFile(accountDirectory + "namespace")
-	authority, err := os.ReadFile(accountDirectory + "ca.crt")
+	encryption, err := ssl.Trusting(accountDirectory + "ca.crt")
 	if err := cmp.Or(namespaceErr, err); err != nil {
 		return nil, fmt.Errorf("the pod's service account is not mounted: %w", err)
 	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(authority) {
-		return nil, errors.New("the service account's ca.crt has no certificate")
-	}
+	transport := ssl.Renewing(&http.Transport{TLSClientConfig: encryption})
 	return &Client{
 		server:    "https://" + net.JoinHostPort(host, cmp.Or(os.Getenv("KUBERNETES_SERVICE_PORT"), "443")),
 		namespace: strings.TrimSpace(string(namespace)),
-		http:      http.Client{Timeout: requestTimeout, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}},
+		http:      http.Client{Timeout: requestTimeout, Transport: transport},
 	}, nil
 }
 

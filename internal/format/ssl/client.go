@@ -17,6 +17,7 @@ import (
 	"strings"
 
 	"github.com/troupe-broker/troupe/internal/format/keystore"
+	"github.com/troupe-broker/troupe/internal/renewal"
 )
 
 // The properties with certificates and keys: files, and the text itself. Java's clients and
@@ -52,21 +53,44 @@ var unsupported = map[string]string{
 }
 
 // Client returns the configuration for the properties that begin with "ssl.". It ignores others.
+// The connections that this package makes with it follow changes of the files: see Current.
 func Client(properties map[string]string) (*tls.Config, error) {
-	p := settings(properties)
+	p := settings(maps.Clone(properties))
 	for _, name := range slices.Sorted(maps.Keys(p)) {
 		if err := Check(name, p[name]); err != nil {
 			return nil, err
 		}
 	}
-	config := &tls.Config{}
-	for _, read := range []func(*tls.Config) error{p.readVersions, p.readAuthorities, p.readKeys} {
-		if err := read(config); err != nil {
-			return nil, err
-		}
+	if names := p.renewablePaths(); len(names) > 0 {
+		return p.watch(names)
 	}
-	p.readVerification(config)
-	return config, nil
+	t, err := p.load()
+	if err != nil {
+		return nil, err
+	}
+	return t.Config, nil
+}
+
+func (p settings) load() (t *renewal.TLS, err error) {
+	t = &renewal.TLS{Config: &tls.Config{}}
+	if err := p.readVersions(t.Config); err != nil {
+		return nil, err
+	}
+	if err := p.readAuthorities(t); err != nil {
+		return nil, err
+	}
+	if err := p.readKeys(t.Config); err != nil {
+		return nil, err
+	}
+	p.readVerification(t.Config)
+	return t, nil
+}
+
+// WithoutAuthorities returns a copy of some properties that trusts the system's authorities.
+func WithoutAuthorities(properties map[string]string) map[string]string {
+	rest := maps.Clone(properties)
+	maps.DeleteFunc(rest, func(name, _ string) bool { return slices.Contains(trustStore, name) })
+	return rest
 }
 
 // Check returns an error for a property that restricts a connection, if Client cannot obey it.
@@ -114,7 +138,8 @@ func (p settings) readVerification(config *tls.Config) {
 
 // readAuthorities trusts those of all properties together, or else those of the system.
 // librdkafka has the word "probe" for these.
-func (p settings) readAuthorities(config *tls.Config) error {
+func (p settings) readAuthorities(t *renewal.TLS) error {
+	config := t.Config
 	for _, name := range trustStore {
 		if p[name] == "" || name == "ssl.ca.location" && p[name] == "probe" {
 			continue
@@ -127,6 +152,7 @@ func (p settings) readAuthorities(config *tls.Config) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", p.describe(name), err)
 		}
+		t.Authorities = append(t.Authorities, store.Authorities(x509.ExtKeyUsageServerAuth)...)
 		if config.RootCAs == nil {
 			config.RootCAs = pool
 			continue

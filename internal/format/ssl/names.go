@@ -20,6 +20,7 @@ import (
 
 // ForHost returns the configuration for one connection.
 func ForHost(config *tls.Config, host string) *tls.Config {
+	config = Current(config)
 	one := config.Clone()
 	one.ServerName = host
 	if config.InsecureSkipVerify {

@@ -190,8 +190,10 @@ func (s settings) encryption(u *url.URL) ([]http.RoundTripper, error) {
 	}
 	all := []http.RoundTripper{ssl.Transport(config)}
 	if config.RootCAs != nil && !config.InsecureSkipVerify {
-		system := config.Clone()
-		system.RootCAs = nil
+		system, err := ssl.Client(ssl.WithoutAuthorities(inherited))
+		if err != nil {
+			return nil, err
+		}
 		all = append(all, ssl.Transport(system))
 	}
 	return all, nil

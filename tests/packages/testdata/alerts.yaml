@@ -44,8 +44,18 @@ tests:
       - {series: 'process_max_fds{job="troupe-bad",instance="bad"}', values: 100x90}
       - {series: 'process_open_fds{job="troupe-good",instance="good"}', values: 80x90}
       - {series: 'process_open_fds{job="troupe-bad",instance="bad"}', values: 81x90}
-      - {series: 'troupe_mesh_certificate_expiry_timestamp_seconds{job="troupe-good",instance="good"}', values: 1296000x90}
-      - {series: 'troupe_mesh_certificate_expiry_timestamp_seconds{job="troupe-bad",instance="bad"}', values: 1123200x90}
+      - {series: 'troupe_certificate_expiry_timestamp_seconds{job="troupe-good",instance="good",source="SSL",role="presented",sha256="a"}', values: 1296000x90}
+      - {series: 'troupe_certificate_expiry_timestamp_seconds{job="troupe-good",instance="good",source="SSL",role="presented",sha256="b"}', values: 9000x90}
+      - {series: 'troupe_certificate_lifetime_seconds{job="troupe-good",instance="good",source="SSL",role="presented",sha256="b"}', values: 7200x90}
+      - {series: 'troupe_certificate_expiry_timestamp_seconds{job="troupe-bad",instance="bad",source="SSL",role="presented",sha256="a"}', values: 1123200x90}
+      - {series: 'troupe_certificate_lifetime_seconds{job="troupe-bad",instance="bad",source="SSL",role="presented",sha256="a"}', values: 7776000x90}
+      - {series: 'troupe_certificate_expiry_timestamp_seconds{job="troupe-bad",instance="bad",source="SSL",role="presented",sha256="b"}', values: 6000x90}
+      - {series: 'troupe_certificate_lifetime_seconds{job="troupe-bad",instance="bad",source="SSL",role="presented",sha256="b"}', values: 7200x90}
+      - {series: 'troupe_certificate_expiry_timestamp_seconds{job="troupe-good",instance="good",source="SSL",role="trusted",sha256="c"}', values: 9000x90}
+      - {series: 'troupe_certificate_expiry_timestamp_seconds{job="troupe-good",instance="good",source="SSL",role="trusted",sha256="d"}', values: 2678400x90}
+      - {series: 'troupe_certificate_expiry_timestamp_seconds{job="troupe-bad",instance="bad",source="SSL",role="trusted",sha256="c"}', values: 2505600x90}
+      - {series: 'troupe_certificate_problems{job="troupe-good",instance="good",kind="files"}', values: 0x85 1 1 1 0 0}
+      - {series: 'troupe_certificate_problems{job="troupe-bad",instance="bad",kind="files"}', values: 1x90}
       - {series: 'troupe_group_lag{job="troupe-good",instance="good",group="billing",topic="orders"}', values: 10000x90}
       - {series: 'troupe_group_lag{job="troupe-bad",instance="bad",group="billing",topic="orders"}', values: 10001x90}
       - {series: 'troupe_group_lag{job="troupe-good",instance="good",group="nightly",topic="orders"}', values: 50000x90}
@@ -120,7 +130,9 @@ tests:
           - {labels: '{alertname="TroupeRecordsSetAside",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeCompactionStuck",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeFileDescriptors",job="troupe-bad"}', value: 1}
-          - {labels: '{alertname="TroupeCertificateExpires",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeCertificateExpires",job="troupe-bad"}', value: 2}
+          - {labels: '{alertname="TroupeAuthorityExpires",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeCertificateRefused",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeGroupLag",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeGroupStuck",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeGroupLosesRecords",job="troupe-bad"}', value: 1}

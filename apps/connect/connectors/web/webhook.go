@@ -33,6 +33,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/worker/convert"
+	"github.com/troupe-broker/troupe/internal/renewal"
 	"github.com/troupe-broker/troupe/sdk/connect"
 )
 
@@ -136,22 +137,17 @@ func serverTLS(t *connect.Task) (*tls.Config, error) {
 		}
 		return nil, nil
 	}
-	chain, err := t.Directories.ReadFile(t.Config.Text(chainSetting))
+	if path := t.Config.Text(keySetting); path != "" {
+		if _, err := t.Directories.ReadFile(path); err != nil {
+			return nil, connect.Invalid(keySetting, "%v", err)
+		}
+	}
+	config, err := renewal.Port{Flags: "the certificate and key in", Certificate: t.Config.Text(chainSetting),
+		Key: t.Config.Text(keySetting), ReadFile: t.Directories.ReadFile, Log: t.Log}.Config()
 	if err != nil {
 		return nil, connect.Invalid(chainSetting, "%v", err)
 	}
-	key := chain
-	if path := t.Config.Text(keySetting); path != "" {
-		key, err = t.Directories.ReadFile(path)
-	}
-	if err != nil {
-		return nil, connect.Invalid(keySetting, "%v", err)
-	}
-	pair, err := tls.X509KeyPair(chain, key)
-	if err != nil {
-		return nil, connect.Invalid(chainSetting, "with %s: %v", keySetting, err)
-	}
-	return &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}, nil
+	return config, nil
 }
 
 func openWebhook(ctx context.Context, t *connect.SourceTask) (connect.Source, error) {

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/client/metric"
 	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/internal/memory/shares"
+	"github.com/troupe-broker/troupe/internal/renewal"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 )
 
@@ -97,6 +98,7 @@ func (s *Server) metrics(r *request) (response, error) {
 	addMemory(samples, bounded.Use())
 	var content strings.Builder
 	samples.Print(&content)
+	renewal.WriteMetrics(&content)
 	r.header.Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	return ok(plainText(content.String()))
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/renewal"
 )
 
 const (
@@ -48,7 +49,7 @@ type rights struct {
 // logins checks passwords, remembers the results for a moment, and limits failures.
 type logins struct {
 	// file and kafka can be nil. A name of the file is not tried at the brokers.
-	file   *watched[users]
+	file   *renewal.Files[users]
 	kafka  *kafkaUsers
 	checks slots
 	log    *slog.Logger
@@ -91,11 +92,8 @@ type loginResult struct {
 func newLogins(ctx context.Context, o Options, log *slog.Logger) (l *logins, err error) {
 	l = &logins{checks: make(slots, checksMax), log: log, results: map[loginKey]*loginResult{}, debts: map[debtor]time.Time{}}
 	if o.UsersFile != "" {
-		l.file = &watched[users]{flag: "--rest-users", paths: []string{o.UsersFile}, parse: parseSomeUsers, log: log}
-		if o.KafkaLogins {
-			l.file.parse = parseUsers
-		}
-		_, err = l.file.get()
+		l.file = watchUsers(o, log)
+		_, err = l.file.Refresh(time.Now())
 	}
 	if err == nil && o.KafkaLogins {
 		l.kafka, err = newKafkaUsers(ctx, o.Client)
@@ -131,7 +129,7 @@ func (s *Server) identify(r *http.Request) (user string, granted rights, err err
 func (l *logins) check(remote, name, password string) (granted rights, err error) {
 	key := loginKey{debtor: debtor{networkOf(remote), text.Clip(name, 100)}, password: sha256.Sum256([]byte(name + ":" + password))}
 	if l.file != nil {
-		key.users, err = l.file.get()
+		key.users, err = l.file.Refresh(time.Now())
 	}
 	if err != nil {
 		return rights{}, err

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/internal/client/blocks"
+	"github.com/troupe-broker/troupe/internal/renewal"
 	"github.com/troupe-broker/troupe/sdk/connect/worker"
 )
 
@@ -70,7 +71,11 @@ func Listen(ctx context.Context, o Options) (s *Server, err error) {
 	if err := cmp.Or(o.check(), err); err != nil {
 		return nil, err
 	}
-	encryption, err := newTLS(o, s.log)
+	var encryption *tls.Config
+	if o.CertFile != "" {
+		encryption, err = renewal.Port{Flags: "--rest-cert and --rest-key", Certificate: o.CertFile, Key: o.KeyFile,
+			AuthoritiesFlag: "--rest-client-ca", Authorities: o.ClientCAFile, Log: s.log}.Config()
+	}
 	if err == nil && o.takesPasswords() {
 		s.logins, err = newLogins(ctx, o, s.log)
 	}

@@ -5,13 +5,17 @@ import (
 	"crypto/subtle"
 	"errors"
 	"fmt"
+	"log/slog"
+	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/troupe-broker/troupe/apps/connect/worker/plan"
 	"github.com/troupe-broker/troupe/internal/format/properties"
+	"github.com/troupe-broker/troupe/internal/renewal"
 )
 
 // users is the content of a file of users.
@@ -20,6 +24,16 @@ type users struct {
 	passwords map[string]string
 	// decoy is a hash of the file, with which an unknown name takes as long as a known one.
 	decoy string
+}
+
+// watchUsers returns the file of users, which is read for each request.
+func watchUsers(o Options, log *slog.Logger) *renewal.Files[users] {
+	parse := parseSomeUsers
+	if o.KafkaLogins {
+		parse = parseUsers
+	}
+	return &renewal.Files[users]{Name: "--rest-users " + o.UsersFile, Read: renewal.Reader(os.ReadFile, o.UsersFile),
+		Parse: func(contents [][]byte, _ time.Time) (*users, error) { return parse(contents) }, Log: log}
 }
 
 // parseUsers reads the file of Java's PropertyFileLoginModule, or one of htpasswd -B.

@@ -236,12 +236,28 @@ groups:
           summary: a node runs out of file descriptors
           description: "Raise LimitNOFILE on {{ $labels.instance }}."
       - alert: TroupeCertificateExpires
-        expr: troupe_mesh_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        # One that lives for less than a day is renewed by a program, and counts in its last quarter.
+        expr: troupe_certificate_expiry_timestamp_seconds{role="presented"} - time() < 14 * 86400 unless (troupe_certificate_lifetime_seconds < 86400) / 4 < troupe_certificate_expiry_timestamp_seconds - time()
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: a node's certificate expires within two weeks
-          description: "Renew cluster.tls.certificate of {{ $labels.instance }}."
+          summary: a certificate expires within two weeks
+          description: "Renew the certificate of {{ $labels.source }} on {{ $labels.instance }}."
+      - alert: TroupeAuthorityExpires
+        expr: max by (job, instance, source) (troupe_certificate_expiry_timestamp_seconds{role="trusted"}) - time() < 30 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: a trusted CA expires within 30 days, and has no successor
+          description: "Rotate the CA of {{ $labels.source }} on {{ $labels.instance }}: see docs/operate/security.md."
+      - alert: TroupeCertificateRefused
+        expr: troupe_certificate_problems > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: a restart or a new connection would fail for a certificate
+          description: "Do not restart {{ $labels.instance }}. 'troupe doctor' or its log has the cause."
+          runbook_url: https://github.com/troupe-broker/troupe/blob/main/docs/runbooks.md#refused-certificate
       - alert: TroupeGroupLag
         expr: sum by (job, group, topic) (troupe_group_lag) > 10000 unless on (job, group, topic) troupe_group_progress{progress=~"paused|mirrored|retired|unsubscribed"}
         for: 10m

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/apps/connect/shared/dial"
+	"github.com/troupe-broker/troupe/internal/format/ssl"
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
@@ -36,7 +37,8 @@ type Options struct {
 	// URLs are workers of one group: http://HOST:PORT/PATH, HOST:PORT or HOST. Each can be a list
 	// with commas, and can have USER:PASSWORD@ before its host.
 	URLs []string
-	// TLS may be nil. If it is set, an address without a scheme gets https.
+	// TLS may be nil. If it is set, an address without a scheme gets https. A result of ssl.Client
+	// follows its files.
 	TLS *tls.Config
 	// User and Password are sent by HTTP Basic, also without TLS. They replace those of a URL.
 	User, Password string
@@ -59,7 +61,8 @@ type Client struct {
 func New(o Options) (*Client, error) {
 	transport := &http.Transport{TLSClientConfig: o.TLS.Clone(), Proxy: http.ProxyFromEnvironment, IdleConnTimeout: 20 * time.Second,
 		DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, TLSHandshakeTimeout: 2 * dialTimeout}
-	c := &Client{timeout: cmp.Or(o.Timeout, defaultTimeout), current: &atomic.Int64{}, http: &http.Client{Transport: transport,
+	c := &Client{timeout: cmp.Or(o.Timeout, defaultTimeout), current: &atomic.Int64{}, http: &http.Client{
+		Transport:     ssl.Renewing(transport),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
 	for address := range strings.SplitSeq(strings.Join(o.URLs, ","), ",") {
 		if strings.TrimSpace(address) == "" {

@@ -1,0 +1,52 @@
+package node
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/troupe-broker/troupe/internal/renewal"
+	"github.com/troupe-broker/troupe/sdk/vitals"
+)
+
+// certificateCollector collects what the doctor gets about certificates.
+type certificateCollector struct{ node *Node }
+
+var (
+	certificateLabels       = []string{"source", "role", "sha256"}
+	certificateExpiryDesc   = prometheus.NewDesc(renewal.ExpiryMetric, renewal.ExpiryHelp, certificateLabels, nil)
+	certificateLifetimeDesc = prometheus.NewDesc(renewal.LifetimeMetric, renewal.LifetimeHelp, certificateLabels, nil)
+	certificateProblemsDesc = prometheus.NewDesc(renewal.ProblemsMetric, renewal.ProblemsHelp, []string{"kind"}, nil)
+)
+
+// Describe implements prometheus.Collector.
+func (certificateCollector) Describe(to chan<- *prometheus.Desc) {
+	to <- certificateExpiryDesc
+	to <- certificateLifetimeDesc
+	to <- certificateProblemsDesc
+}
+
+// Collect implements prometheus.Collector.
+func (c certificateCollector) Collect(to chan<- prometheus.Metric) {
+	gauge := func(desc *prometheus.Desc, value int64, labels ...string) {
+		to <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(value), labels...)
+	}
+	seen := map[[3]string]bool{} // several keys can share an intermediate certificate
+	for _, one := range c.node.config.certificates() {
+		labels := [...]string{one.Port, renewal.Presented, one.Fingerprint}
+		if one.Authority {
+			labels[1] = renewal.Trusted
+		}
+		if !seen[labels] {
+			seen[labels] = true
+			gauge(certificateExpiryDesc, one.NotAfter.Unix(), labels[:]...)
+			gauge(certificateLifetimeDesc, one.NotAfter.Unix()-one.NotBefore.Unix(), labels[:]...)
+		}
+	}
+	counts := map[vitals.CertificateProblemKind]int64{vitals.UnusableFiles: 0, vitals.RefusedByNode: 0,
+		vitals.RefusedClients: 0}
+	for _, problem := range c.node.certificateProblems() {
+		counts[problem.Kind]++
+	}
+	for kind, count := range counts {
+		gauge(certificateProblemsDesc, count, string(kind))
+	}
+}

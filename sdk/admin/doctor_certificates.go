@@ -1,0 +1,43 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/troupe-broker/troupe/sdk/vitals"
+)
+
+// certificateProblemTexts has the finding for each kind of problem. A summary takes the nodes.
+var certificateProblemTexts = []struct {
+	kind            vitals.CertificateProblemKind
+	summary, remedy string
+}{
+	{vitals.UnusableFiles, "The certificate files of %s cannot be used, so a restart would fail.",
+		"Do not restart. Fix the files, or put the old ones back: nodes read them again within seconds."},
+	{vitals.RefusedByNode, "New links of %s would fail for a certificate, so a restarted node could not rejoin.",
+		"Do not restart. Put the CA of each node's certificate into cluster.tls.authority on all nodes."},
+	{vitals.RefusedClients, "Clients fail to connect to %s since a certificate or a truststore was changed.",
+		"Put the old file back, until all clients trust the new CA and have certificates from it."},
+}
+
+// checkRefusedCertificates finds what open connections hide until the next restart.
+func (f *clusterFacts) checkRefusedCertificates() (findings []Finding) {
+	for _, texts := range certificateProblemTexts {
+		found := Finding{Kind: FindingCertificateRefused, Severity: SeverityWarning, Remedy: texts.remedy}
+		for _, v := range f.reports() {
+			for _, p := range v.CertificateProblems {
+				if p.Kind == texts.kind {
+					found.Nodes = append(found.Nodes, v.ID)
+					found.Evidence = append(found.Evidence, fmt.Sprintf("Node %d, port %s: %s.", v.ID, p.Port, p.Cause))
+				}
+			}
+		}
+		if len(found.Nodes) > 0 {
+			found.Nodes = slices.Compact(found.Nodes)
+			found.Summary = fmt.Sprintf(texts.summary, nodesInWords(found.Nodes))
+			found.Evidence = firstLines(found.Evidence)
+			findings = append(findings, found)
+		}
+	}
+	return findings
+}
