@@ -34,7 +34,7 @@ type tunnelRequest struct {
 
 func newTunnelRequest(client kafka.Direct) tunnelRequest {
 	q := tunnelRequest{Principal: []byte(client.Principal), Remote: client.Remote, Listener: client.Listener, IsNode: client.IsNode}
-	for _, name := range client.Groups.Names() {
+	for _, name := range client.Groups.Encode() {
 		q.Groups = append(q.Groups, []byte(name))
 	}
 	if p := client.Password; p != nil {

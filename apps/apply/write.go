@@ -58,8 +58,7 @@ func (w writer) send(ctx context.Context, changes []*plan.Change, done report) e
 	case first.Kind == plan.Quota:
 		one = w.setQuota
 	case w.validates && (first.Kind == plan.ACL || first.Kind == plan.User):
-		done(first, w.checkAlter(ctx, "users and ACLs"))
-		return nil
+		return w.validateAccess(ctx, changes, done)
 	case w.validates: // the remaining requests have no such form
 		return nil
 	case first.Phase == plan.DeleteTopics:

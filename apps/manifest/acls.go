@@ -2,12 +2,12 @@ package manifest
 
 import (
 	"cmp"
-	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/apps/security"
 )
 
@@ -41,8 +41,8 @@ func (r *reader) acl(v value) {
 		Prefix: o.get("prefix").isTrue(), Host: o.get("host").name()}
 	if who.key == "user" {
 		t.Principal = "User:" + userName(who)
-		if security.LooksLikeGroup(who.name()) {
-			r.notes.add(o.place(), "%s is the name of a user here: write principal instead of user for a group",
+		if security.LooksLikeGroup(who.name()) && !who.isExact() {
+			who.fail("%s would be the name of a user: write principal instead of user for a group, or User:%[1]s",
 				who.name())
 		}
 	} else if t.Principal != "" && !strings.Contains(t.Principal, ":") {
@@ -64,8 +64,8 @@ func (r *reader) acl(v value) {
 	}
 }
 
-// addACLs adds the rules that are new. Kafka stores rules that can have no effect, and so they are
-// in exports and in Strimzi's files. They get a note.
+// addACLs adds the rules that are new. A rule that can have no effect gets only a note, since
+// the cluster may have it already. Otherwise a node of Troupe refuses it before the first change.
 func (r *reader) addACLs(at Place, t security.Target, permission string) {
 	kind, _ := kmsg.ParseACLPermissionType(cmp.Or(permission, "allow"))
 	for _, rule := range t.Rules(kind) {
@@ -74,26 +74,8 @@ func (r *reader) addACLs(at Place, t security.Target, permission string) {
 		}
 		r.rules[rule] = true
 		r.result.ACLs = append(r.result.ACLs, ACL{at, rule})
-		if reason := whyIneffective(rule); reason != "" {
-			r.notes.add(at, "this ACL has no effect: %s", reason)
+		if err := access.AnyLogins.CheckACL(&rule); err != nil {
+			r.notes.add(at, "this ACL has no effect: %v", err)
 		}
 	}
-}
-
-func whyIneffective(rule security.Rule) string {
-	w := security.WordsOf(rule)
-	_, notAddress := netip.ParseAddr(w.Host)
-	switch {
-	case security.LooksLikeGroup(rule.Principal) && security.WhyNobody(rule.Principal) != "":
-		return security.WhyNobody(rule.Principal)
-	case w.Operation != "all" && !slices.Contains(security.OperationsOn(rule.ResourceType), w.Operation):
-		return w.Operation + " is no operation on a " + w.Resource
-	case w.Name == "*" && rule.Pattern == kmsg.ACLResourcePatternTypePrefixed:
-		return "* stands for all names only if it is no prefix"
-	case w.Name != "*" && rule.ResourceType == kmsg.ACLResourceTypeTopic && strings.Contains(w.Name, "*"):
-		return "* is no wildcard within a name, so use a prefix"
-	case w.Host != "*" && notAddress != nil:
-		return "its host is no IP address"
-	}
-	return ""
 }

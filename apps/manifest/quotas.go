@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"math"
+	"net/netip"
 	"strconv"
 	"strings"
 
@@ -16,6 +17,9 @@ func (r *reader) quota(v value) {
 	o := v.object(keys...)
 	q := security.Quota{Limits: map[string]float64{}, Entity: security.Entity{
 		User: userName(o.get("user")), ClientID: o.get("clientId").name(), IP: o.get("ip").name()}}
+	if address, err := netip.ParseAddr(q.IP); err == nil && !o.get("ip").isExact() {
+		q.IP = address.Unmap().String() // connections find their quota by this form
+	}
 	for _, l := range security.Limits {
 		if o.get(l.Name).isSet() || o.get(l.Key).isSet() {
 			q.Limits[l.Key] = limitOf(o.oneOf(l.Name, l.Key), l)

@@ -148,6 +148,7 @@ var refusals = [][2]string{
 	{"acls:\n  - user: a\n    topic: *\n    allow: read\n", ":3: a value that begins with *"},
 	{"acls: [{user: a, allow: reed, topic: a}]", "did you mean read?"},
 	{"acls: [{user: a, deny: [], topic: a}]", "deny is empty"},
+	{"acls: [{user: 'Group:ops', deny: read, topic: a}]", "write principal instead of user"},
 	{"acls: [{user: a, allow: read, deny: write, topic: a}]", "exclude each other"},
 	{"acls: [{user: a, allow: read}]", "one of these keys is missing: topic"},
 	{"acls: [{user: a, allow: read, topic: a, host: }]", "host has no value"},
@@ -174,9 +175,10 @@ func TestIneffectiveACLsAreNoted(t *testing.T) {
   - {user: a, deny: read, topic: a*}
   - {user: a, deny: read, topic: "*", prefix: true}
   - {user: a, deny: read, topic: a, host: example.test}
-  - {user: "Group:ops", deny: read, topic: a}`)
-	wantLines(t, Problems(m.Notes), "no operation on a group", "no wildcard", "no prefix", "no IP address",
-		"write principal instead of user")
+  - {user: a, deny: read, topic: a, host: 192.0.2.0/24}
+  - {user: a, deny: read, topic: "a b"}`)
+	wantLines(t, Problems(m.Notes), "no operation on a group", "no wildcard", "without --prefix", "no IP address",
+		"no topic can have the name")
 }
 
 func TestLimits(t *testing.T) {

@@ -55,6 +55,8 @@ func (r *Runner) create(ctx context.Context, q *protocol.MirrorJob, caller calle
 		return nil, err
 	case len(plan.MissingRights) > 0:
 		return plan, withInherited(s.missingRights(), plan.Inherited)
+	case s.checkEnforced() != nil:
+		return plan, s.checkEnforced()
 	case q.DryRun:
 		return plan, skippedError("the mirror would not copy", plan)
 	}

@@ -177,8 +177,8 @@ func (p *rightsReport) comparePolicies() {
 	}
 	at := slices.IndexFunc(p.source.acls, func(a message.ACL) bool { return a.IsForGroup() })
 	if at >= 0 && !here.ReadsGroups() {
-		p.add(gapNote, "", "The source's ACLs for groups such as %q match nobody here, so a deny protects nothing: "+
-			"set %s.", p.source.acls[at].Principal, setting.GroupsClaim)
+		p.add(gapNote, "", "The source's ACLs for groups such as %q allow nobody here, "+
+			"and deny every login with a token: set %s.", p.source.acls[at].Principal, setting.GroupsClaim)
 	}
 	p.compareSuperUsers(layers)
 }

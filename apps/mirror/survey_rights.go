@@ -39,9 +39,6 @@ func (s *survey) findACLs(ctx context.Context, source *listing) error {
 		s.plan.MissingRights = append(s.plan.MissingRights, "Describe on the cluster, for its ACLs (--skip-acls leaves them out)")
 	case err != nil && !errors.Is(err, kerr.SecurityDisabled):
 		return err
-	case s.plan.ACLs > 0 && s.img.Layers(s.node.ID, s.node.Static).Text("authorizer.class.name") == "":
-		s.leaveBehind("The protection by %s: they are stored, but this cluster has no authorizer.class.name, so every client can read the copies.",
-			text.Plural(s.plan.ACLs, "ACL"))
 	}
 	for _, principal := range s.renames().Merged(all) {
 		s.leaveBehind("The separation of two users: the source has ACLs for %s too, which gets those of both.",
@@ -61,6 +58,15 @@ func (s *survey) findACLs(ctx context.Context, source *listing) error {
 		return err
 	}
 	return s.findFirstACLs(ctx, source, r)
+}
+
+// checkEnforced refuses copies that would lose the protection of their ACLs.
+func (s *survey) checkEnforced() error {
+	if s.plan.ACLs == 0 || access.NewPolicy(s.img.Layers(s.node.ID, s.node.Static)) != nil {
+		return nil
+	}
+	return fmt.Errorf("the source has %s, and this cluster has no authorizer.class.name, so every client could "+
+		"read the copies: set it, or accept that with --skip-acls", text.Plural(s.plan.ACLs, "ACL"))
 }
 
 // findPolicy reports the settings by which the copied ACLs would give other rights here.

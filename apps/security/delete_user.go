@@ -69,7 +69,7 @@ func revoke(ctx context.Context, client *kgo.Client, allows, all []Rule) error {
 	denies := closingRules(allows, all)
 	if len(denies) > 0 {
 		if p := FindPolicy(ctx, client, all); p.AllowsByDefault || p.HidesDefault {
-			if err := CreateRules(ctx, client, denies); err != nil {
+			if err := createStandIns(ctx, client, denies); err != nil {
 				return err
 			}
 		}

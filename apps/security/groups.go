@@ -8,15 +8,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/internal/format/claim"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
 // LooksLikeGroup reports whether a user's name could be taken for a group's principal.
-func LooksLikeGroup(name string) bool {
-	return strings.HasPrefix(strings.ToLower(name), strings.ToLower(message.GroupPrefix))
-}
+func LooksLikeGroup(name string) bool { return access.LooksLikeGroup(name) }
 
 // ShortPrincipal leaves out "User:", unless the rest would read as a group.
 func ShortPrincipal(principal string) string {
@@ -40,25 +38,17 @@ func (t *Target) ParsePrincipal(who string) error {
 	return nil
 }
 
-// WhyNobody returns why no login can match a principal; empty if one can.
-func WhyNobody(principal string) string {
-	switch kind, name, _ := strings.Cut(principal, ":"); {
-	case kind == "User":
-		return ""
-	case kind != "Group":
-		return "a login matches only principals that begin with User: or Group:"
-	case strings.Contains(name, "*"):
-		return "the name of a group has no wildcards, and User:* stands for everybody"
-	case name == "" || len(name) > claim.GroupBytesMax:
-		return fmt.Sprintf("the name of a group has 1 to %d bytes", claim.GroupBytesMax)
-	case name != strings.TrimSpace(name):
-		return "the name of the group begins or ends with a blank"
-	}
-	return ""
+// RulesOf keeps the rules that name a user or a group. Without either, it keeps all.
+func RulesOf(rules []Rule, user, group string) []Rule {
+	groupPrincipal := message.GroupPrefix + strings.TrimPrefix(group, message.GroupPrefix)
+	return slices.DeleteFunc(rules, func(a Rule) bool {
+		isNamed := (user != "" && a.Principal == Principal(user)) || (group != "" && a.Principal == groupPrincipal)
+		return !isNamed && user+group != ""
+	})
 }
 
-// GroupWarning returns a sentence if some of the rules are for groups, and members can log in to
-// the cluster without matching them. Otherwise it is empty.
+// GroupWarning returns a sentence if some of the rules are for groups, and some logins with
+// tokens get no groups. Otherwise it is empty.
 func GroupWarning(ctx context.Context, client *kgo.Client, rules []Rule) string {
 	at := slices.IndexFunc(rules, func(a Rule) bool { return a.IsForGroup() })
 	if at < 0 {
@@ -70,9 +60,10 @@ func GroupWarning(ctx context.Context, client *kgo.Client, rules []Rule) string 
 func groupWarning(principal string, m admin.GroupMatching) string {
 	switch {
 	case m.IsOff:
-		return fmt.Sprintf("ACLs for groups such as %s match nobody, so a deny protects nothing: %s.", principal, m.Gap)
+		return fmt.Sprintf("ACLs for groups such as %s allow nobody, and deny every login with a token: %s.",
+			principal, m.Gap)
 	case m.Gap != "":
-		return fmt.Sprintf("ACLs for groups such as %s can miss their members: %s.", principal, m.Gap)
+		return fmt.Sprintf("ACLs for groups such as %s can lock out logins with a token: %s.", principal, m.Gap)
 	}
 	return ""
 }
@@ -98,8 +89,8 @@ func (t *Target) memberships(ctx context.Context, client *kgo.Client, rules []Ru
 	}
 	m := admin.NewClient(client).GroupMatching(ctx)
 	switch note = groupWarning(rules[at].Principal, m); {
-	case m.IsOff:
-		return nil, note
+	case m.IsOff && len(groups) > 0: // only a token has groups
+		return access.UnknownGroups().Encode(), note
 	case note == "" && len(groups) == 0:
 		note = fmt.Sprintf("The resource has ACLs for groups such as %s, and the answer is for a user in no group: "+
 			"see --member-of.", rules[at].Principal)

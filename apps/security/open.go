@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/internal/client/anynode"
 )
 
@@ -119,7 +120,7 @@ func (p Policy) ClosingWarning(added, existing []Rule) string {
 }
 
 // WhereClosed returns rules for one pattern, narrowed to the patterns of the existing rules. So
-// they close nothing that is open.
+// they close nothing that is open. A stored pattern that matches nothing is skipped.
 func WhereClosed(added, existing []Rule) (narrowed []Rule) {
 	if !IsFirst(added[0], existing) {
 		return added
@@ -129,7 +130,7 @@ func WhereClosed(added, existing []Rule) (narrowed []Rule) {
 		for _, a := range added {
 			a.Pattern = old.Pattern
 			a.Name = old.Name
-			if !has[a] && !IsFirst(old, added) {
+			if !has[a] && !IsFirst(old, added) && access.CheckResource(&a) == nil {
 				has[a] = true
 				narrowed = append(narrowed, a)
 			}

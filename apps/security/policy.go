@@ -3,7 +3,6 @@ package security
 import (
 	"context"
 	"fmt"
-	"net/netip"
 	"strconv"
 	"strings"
 
@@ -79,15 +78,14 @@ type Answer struct {
 	Unknown bool `json:"unknown,omitempty"`
 }
 
-// Decide answers for each operation as a broker with these rules does. Unless the target's host is
-// an address, no rule for a single address applies.
+// Decide answers for each operation as a broker with these rules does. Without a host, only rules
+// for all hosts apply. A subnet stands for its first address.
 func (p Policy) Decide(rules []Rule, t Target) ([]Answer, error) {
 	img, err := imageOf(rules)
 	if err != nil {
 		return nil, err
 	}
-	address, _ := netip.ParseAddr(t.Host)
-	who := access.Client{Principal: t.Principal, Address: access.NormalAddress(address)}
+	who := access.Client{Principal: t.Principal, Address: access.ParseHost(t.Host).Addr()}
 	who.Groups = access.NewGroups(t.MemberOf)
 	if strings.HasPrefix(t.Principal, message.GroupPrefix) { // a member without own rules
 		who.Principal = ""

@@ -69,27 +69,35 @@ func ListQuotas(ctx context.Context, client *kgo.Client) ([]Quota, error) {
 	quotas := []Quota{}
 	for _, entry := range answer.Entries {
 		q := Quota{Limits: map[string]float64{}}
-		parts := q.parts()
 		for _, part := range entry.Entity {
-			switch name := parts[part.Type]; {
-			case name == nil:
-			case part.Name == nil:
-				*name = Default
-			case *part.Name == Default:
-				*name = literalDefault
-			default:
-				*name = *part.Name
-			}
+			q.setPart(part.Type, part.Name)
 		}
 		for _, v := range entry.Values {
 			q.Limits[v.Key] = v.Value
 		}
 		quotas = append(quotas, q)
 	}
+	sortQuotas(quotas)
+	return quotas, responseError(answer.ErrorCode, answer.ErrorMessage)
+}
+
+// setPart takes a part of Kafka's entity.
+func (e *Entity) setPart(kind string, name *string) {
+	switch part := e.parts()[kind]; {
+	case part == nil:
+	case name == nil:
+		*part = Default
+	case *name == Default:
+		*part = literalDefault
+	default:
+		*part = *name
+	}
+}
+
+func sortQuotas(quotas []Quota) {
 	slices.SortFunc(quotas, func(a, b Quota) int {
 		return cmp.Or(cmp.Compare(a.IP, b.IP), cmp.Compare(a.User, b.User), cmp.Compare(a.ClientID, b.ClientID))
 	})
-	return quotas, responseError(answer.ErrorCode, answer.ErrorMessage)
 }
 
 // AlterQuota sets and removes limits of an entity, by their keys.

@@ -54,7 +54,17 @@ func Exactly(a Rule) Filter {
 
 // CreateRules adds rules.
 func CreateRules(ctx context.Context, client *kgo.Client, rules []Rule) error {
+	return sendRules(ctx, client, kmsg.NewPtrCreateACLsRequest(), rules)
+}
+
+// createStandIns adds rules that replace stored ones, even if they match nobody.
+func createStandIns(ctx context.Context, client *kgo.Client, rules []Rule) error {
 	q := kmsg.NewPtrCreateACLsRequest()
+	q.UnknownTags.Set(access.CopiedTag, nil)
+	return sendRules(ctx, client, q, rules)
+}
+
+func sendRules(ctx context.Context, client *kgo.Client, q *kmsg.CreateACLsRequest, rules []Rule) error {
 	for _, a := range rules {
 		q.Creations = append(q.Creations, kmsg.CreateACLsRequestCreation{ResourceType: a.ResourceType, ResourcePatternType: a.Pattern,
 			ResourceName: a.Name, Principal: a.Principal, Host: a.Host, Operation: a.Operation, PermissionType: a.Permission})

@@ -3,7 +3,6 @@ package security
 import (
 	"cmp"
 	"fmt"
-	"net/netip"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,7 +24,7 @@ type Target struct {
 	Name       string
 	// Prefix is set if all names are meant that begin with Name.
 	Prefix bool
-	// Host is an IP address. Empty and "*" stand for any.
+	// Host is an IP address or a subnet. Empty and "*" stand for any.
 	Host string
 	// Stored is set if the target names rules that exist. Other tools create some that can have no
 	// effect, so Parse then accepts them.
@@ -86,23 +85,17 @@ func (t *Target) ParseResource(args ...string) error {
 	return nil
 }
 
-// CheckNew refuses a new rule that would match nothing. Wildcards would stand for themselves. No
-// topic has them in its name, but a group or a transactional id may.
-func (t *Target) CheckNew() error {
-	if why := WhyNobody(t.Principal); why != "" {
-		return fmt.Errorf("%s would match nobody: %s", t.Principal, why)
+// CheckNew refuses a new rule that would match nothing in any cluster. A broker checks it again,
+// and knows who can log in.
+func (t *Target) CheckNew() (err error) {
+	if t.Host != "" && t.Host != "*" && !access.ParseHost(t.Host).IsValid() {
+		return fmt.Errorf("--host %s is no IP address, and no client would match it: "+
+			"write an address, or a subnet such as 192.0.2.0/24", t.Host)
 	}
-	at := strings.IndexAny(t.Name, "*>")
-	switch {
-	case t.Name == "*" && t.Prefix, at == 0 && t.Kind == kmsg.ACLResourceTypeTopic && t.Name != "*":
-		return fmt.Errorf("a rule has no wildcards, and %q would match nothing: write '*' without --prefix for all names", t.Name)
-	case at > 0 && t.Kind == kmsg.ACLResourceTypeTopic:
-		return fmt.Errorf("a rule has no wildcards, and %q would match nothing: write '%s' --prefix", t.Name, t.Name[:at])
+	for _, rule := range t.Rules(kmsg.ACLPermissionTypeDeny) {
+		err = cmp.Or(err, access.AnyLogins.CheckACL(&rule))
 	}
-	if _, err := netip.ParseAddr(t.Host); err != nil && t.Host != "" && t.Host != "*" {
-		return fmt.Errorf("--host %s is no IP address, and no client would match it", t.Host)
-	}
-	return nil
+	return err
 }
 
 // Rules returns a rule for each operation.

@@ -39,7 +39,7 @@ const principalUsage = "USER is a principal of another type, such as Group:ops"
 func targetFlags(c *cobra.Command, t *security.Target) {
 	c.Flags().BoolVar(&t.HasType, "principal", false, principalUsage)
 	c.Flags().BoolVar(&t.Prefix, "prefix", false, "match all names that start with NAME (a prefixed ACL)")
-	c.Flags().StringVar(&t.Host, "host", "", "apply the ACL only to clients with this IP `address`")
+	c.Flags().StringVar(&t.Host, "host", "", "apply the ACL only to this IP `address` or subnet (192.0.2.0/24)")
 }
 
 // asUsage returns an error as one in the command line, and nil for nil.
@@ -111,10 +111,15 @@ func newACLRule(verb string, permission kmsg.ACLPermissionType) *cobra.Command {
 
 func newACLList() *cobra.Command {
 	var b clientFlags
-	return b.attach(&cobra.Command{
+	var user, group string
+	c := b.attach(&cobra.Command{
 		Use: "list [RESOURCE [NAME]]", Short: "List all ACLs, or those that apply to a resource", Args: cobra.MaximumNArgs(2),
+		Long: `List all ACLs, or the ones that apply to a resource.
+
+Without the right to describe the cluster, you get the ACLs that apply to your own login and its groups.`,
 		Example: `  troupe acl list
-  troupe acl list topic orders`,
+  troupe acl list topic orders
+  troupe acl list --for-user anna --for-group payments`,
 		RunE: func(c *cobra.Command, args []string) error {
 			filter := security.AnyRule()
 			if len(args) > 0 {
@@ -124,15 +129,26 @@ func newACLList() *cobra.Command {
 				}
 				filter = t.Applicable()
 			}
+			if security.LooksLikeGroup(user) {
+				return usagef("--for-user %s would be the name of a user: write --for-group, or User:%[1]s", user)
+			}
 			return b.withClient(c.Context(), func(client *kgo.Client) error {
-				rules, err := security.ListRules(c.Context(), client, filter)
+				rules, note, err := security.VisibleRules(c.Context(), client, filter)
 				if err != nil {
 					return err
+				}
+				rules = security.RulesOf(rules, user, group)
+				if note != "" {
+					printEscaped(c.ErrOrStderr(), "%s\n", note)
+					return b.printACLs(c, rules)
 				}
 				return b.printRules(c, client, rules)
 			})
 		},
 	})
+	c.Flags().StringVar(&user, "for-user", "", "list only the ACLs that have this user's `name`")
+	c.Flags().StringVar(&group, "for-group", "", "list only the ACLs of the principal Group:`name`")
+	return c
 }
 
 // aclRemoval has the flags of the command.

@@ -20,6 +20,8 @@ func newACLTest() *cobra.Command {
 The command reads the ACLs and the brokers' settings, and decides as a broker does. Without --host, ACLs for a specific host are ignored.
 Kafka hides the value of allow.everyone.if.no.acl.found. If the answer depends on it, a super user gets "unknown":
 run the command as another user, who can try it out.
+
+Without rights on the cluster, you can test your own login. The node then decides, with the groups in your token.
 ` + aclArguments,
 		Example: `  troupe acl test anna write topic orders
   troupe acl test anna write topic payments.in --member-of payments
@@ -32,7 +34,7 @@ run the command as another user, who can try it out.
 				return usagef("--host %s is no IP address", t.Host)
 			}
 			return b.withClient(c.Context(), func(client *kgo.Client) error {
-				answers, note, err := security.Test(c.Context(), client, t)
+				answers, note, err := security.TestVisible(c.Context(), client, t)
 				if err != nil {
 					return err
 				}

@@ -23,12 +23,16 @@ func newQuotaList() *cobra.Command {
 	var b clientFlags
 	return b.attach(&cobra.Command{
 		Use: "list", Short: "List the quotas", Args: cobra.NoArgs,
+		Long: `List the quotas. Without describe-configs on the cluster, you get only your own.`,
 		Example: `  troupe quota list
   troupe quota list --json`,
 		RunE: connected(b.withClient, func(c *cobra.Command, client *kgo.Client, _ []string) error {
-			quotas, err := security.ListQuotas(c.Context(), client)
+			quotas, note, err := security.VisibleQuotas(c.Context(), client)
 			if err != nil {
 				return err
+			}
+			if note != "" {
+				printEscaped(c.ErrOrStderr(), "%s\n", note)
 			}
 			return b.printQuotas(c, quotas...)
 		}),
@@ -102,9 +106,14 @@ func newQuotaUnset() *cobra.Command {
 	var q quotaChange
 	c := &cobra.Command{
 		Use: "unset [LIMIT...]", Short: "Remove some or all quotas of a user, client ID or IP address",
-		Example: `  troupe quota unset produce --for-user anna
+		Example: `  troupe quota unset --for-user anna --produce
   troupe quota unset --for-ip 192.0.2.7`,
 		RunE: func(c *cobra.Command, names []string) error {
+			for _, l := range security.Limits {
+				if c.Flags().Changed(l.Name) {
+					names = append(names, l.Name)
+				}
+			}
 			keys, err := quotaKeys(names)
 			if err := cmp.Or(err, q.Check(nil)); err != nil {
 				return usageError{err}
@@ -113,6 +122,9 @@ func newQuotaUnset() *cobra.Command {
 		},
 	}
 	q.flags(c)
+	for _, l := range security.Limits {
+		c.Flags().Bool(l.Name, false, "remove the limit on the "+l.Meaning)
+	}
 	return c
 }
 

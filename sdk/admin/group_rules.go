@@ -104,7 +104,8 @@ func (f *clusterFacts) unmatchedGroupRules(gap string, severity Severity) []Find
 		return nil
 	}
 	return []Finding{{Kind: FindingGroupRulesUnmatched, Severity: severity,
-		Summary:  "ACLs for groups can miss their members, since " + gap + ".",
-		Evidence: firstLines(append([]string{"Such a deny protects nothing there. These have ACLs:"}, f.groupsWithRules...)),
-		Remedy:   "Set it on every node and restart them, or write the ACLs for users: see docs/operate/teams.md."}}
+		Summary: "ACLs for groups can lock out logins with a token, since " + gap + ".",
+		Evidence: firstLines(append([]string{"They get every group's deny, and no allow. These have ACLs:"},
+			f.groupsWithRules...)),
+		Remedy: "Set it on every node and restart them, or write the ACLs for users: see docs/operate/teams.md."}}
 }

@@ -60,8 +60,8 @@ func testDryRun(t *testing.T, k *kafka) {
 	if len(plan.Topics) != 1 || plan.Topics[0].Partitions != 2 || plan.Topics[0].Records != 50 || plan.Topics[0].Bytes <= 0 || plan.ACLs == 0 || plan.HasCuts {
 		t.Errorf("the plan is %+v", plan)
 	}
-	expectWords(t, strings.Join(plan.LeftBehind, "\n"), "leader.replication.throttled.replicas", "local.retention.ms", "passwords of", "guest",
-		"no authorizer.class.name")
+	expectWords(t, strings.Join(plan.LeftBehind, "\n"), "leader.replication.throttled.replicas",
+		"local.retention.ms", "passwords of", "guest")
 
 	for _, flags := range [][]string{{"--dry-run"}, nil} {
 		_, err := to.try("create", append(flags, "--from", k.properties(t, "guest"))...)

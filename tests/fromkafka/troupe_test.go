@@ -42,9 +42,10 @@ type target struct {
 	connection string
 }
 
-// startTarget starts one node without security.
+// startTarget starts one node without logins. Its clients are super users, since a mirror needs an
+// authorizer to copy ACLs.
 func startTarget(t *testing.T) *target {
-	b := broker.New(t, t.TempDir())
+	b := broker.New(t, t.TempDir(), "--set", "authorizer.class.name=acl", "--set", "super.users=User:ANONYMOUS")
 	b.Start()
 	expectNoPasswords(t, b)
 	return &target{cluster: cluster{addrs: []string{b.Addr}}, t: t, connection: b.Addr}

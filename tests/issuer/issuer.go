@@ -46,6 +46,7 @@ func (i *Issuer) Token(user string, groups ...string) string {
 // Expiring is Token with another lifetime.
 func (i *Issuer) Expiring(lifetime time.Duration, user string, groups ...string) string {
 	expires := float64(time.Now().Add(lifetime).UnixMilli()) / 1000
+	groups = append([]string{}, groups...) // null would leave them unknown
 	return i.Sign(map[string]any{"sub": user, "groups": groups, "exp": expires})
 }
 

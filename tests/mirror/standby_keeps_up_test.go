@@ -54,7 +54,7 @@ func (r *region) wantLeftBehind(source *region, topic string) {
 
 func TestAnUnreadableTopicHoldsBackNoOther(t *testing.T) {
 	t.Parallel()
-	east, west := newSecureRegion(t), newRegion(t, 1)
+	east, west := newSecureRegion(t), newRegion(t, 1, "authorizer.class.name=acl", "super.users=User:ANONYMOUS")
 	copier := east.addUser("copier", "of-the-copier")
 	east.allowCopying()
 	east.fill("orders", 5)

@@ -14,7 +14,7 @@ import (
 
 func TestWhatBecomesHiddenIsKept(t *testing.T) {
 	t.Parallel()
-	east, west := newSecureRegion(t), newRegion(t, 1)
+	east, west := newSecureRegion(t), newRegion(t, 1, "authorizer.class.name=acl", "super.users=User:ANONYMOUS")
 	copier := east.addUser("copier", "of-the-copier")
 	east.allowCopying()
 	east.troupe("acl", "allow", "copier", "describe-configs", "group", "*")

@@ -25,21 +25,28 @@ import (
 
 const groupFile = "acls:\n  - {principal: 'Group:ops', deny: read, topic: orders}\n"
 
-// TestWithoutTheSettingNoGroupMatches is T2.
-func TestWithoutTheSettingNoGroupMatches(t *testing.T) {
+// TestWithoutTheSettingEveryTokenMayBeAMember has a node that has lost the setting.
+func TestWithoutTheSettingEveryTokenMayBeAMember(t *testing.T) {
 	t.Parallel()
-	n := start(t, "super.users=User:root;Group:ops")
-	n.createTopics("orders", "secret")
-	const warning = "match nobody, so a deny protects nothing"
-	n.troupe("acl allow * read topic orders", "!warning")
-	n.troupe("acl allow Group:ops read topic secret --principal", warning)
+	n := start(t, claimOn)
+	n.createTopics("news", "orders", "secret")
+	n.troupe("acl allow * read topic news")
+	n.troupe("acl allow * read topic orders")
+	n.troupe("acl allow Group:ops read topic secret --principal")
+	n.troupe("apply --yes -f " + file(t, groupFile))
+	n.Kill()
+	n.Args = append(n.Args, "--set", "sasl.oauthbearer.groups.claim.name=", "--set", "super.users=User:root;Group:ops")
+	n.Start()
+	const warning = "allow nobody, and deny every login with a token"
 	n.troupe("apply --yes -f "+file(t, groupFile), warning)
 	n.troupe("acl list", warning)
 	n.troupe("export", warning, `principal: "Group:ops"`)
-	n.troupe("acl test ann read topic orders --member-of ops", warning, "yes")
+	n.troupe("acl test ann read topic orders --member-of sales", warning, "may be a member", "failed")
 	n.troupe("doctor --json", "group-rules-unmatched", "Group:ops")
-	if token := n.Token("ann", "ops"); !n.mayRead(token, "orders") || n.mayRead(token, "secret") {
-		t.Error("a group has matched")
+	token := n.Token("ann", "ops")
+	wait.Until(t, patience, "a topic without a deny is read", func() bool { return n.mayRead(token, "news") })
+	if n.mayRead(token, "orders") || n.mayRead(token, "secret") {
+		t.Error("a member has escaped the deny, or the allow has matched")
 	}
 	n.AwaitLog("super.users accepts no group")
 }
@@ -87,9 +94,9 @@ func TestTokensWhoseGroupsAreUnknownAreRefused(t *testing.T) {
 func TestUnsignedTokensGiveNoGroups(t *testing.T) {
 	t.Parallel()
 	n := start(t, claimOn, "sasl.oauthbearer.jwks.endpoint.url=", "listener.name.plaintext.oauthbearer.sasl.jaas.config="+
-		"org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;")
+		"org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;", "safeguards.enable=false")
 	n.createTopics("orders")
-	n.troupe("acl allow Group:ops read topic orders --principal", "match nobody")
+	n.troupe("acl allow Group:ops read topic orders --principal", "allow nobody")
 	encode := base64.RawURLEncoding.EncodeToString
 	claims := fmt.Appendf(nil, `{"sub":"ann","groups":["ops"],"exp":%d}`, time.Now().Add(time.Hour).Unix())
 	if n.mayRead(encode([]byte(`{"alg":"none"}`))+"."+encode(claims)+".", "orders") {
@@ -195,10 +202,9 @@ func TestCommandsKeepUsersAndGroupsApart(t *testing.T) {
 	for _, nobody := range []string{"Group:*", "group:ops", "Group:", "ops"} {
 		n.troupe("acl deny "+nobody+" read topic orders --principal", "failed")
 	}
-	// 0.6.0 has read such files, so they get a warning.
 	asUser := file(t, strings.Replace(groupFile, "principal", "user", 1))
-	n.troupe("apply --dry-run -f "+asUser, "write principal", "User:Group:ops")
-	n.troupe("apply --yes -f "+file(t, groupFile), "!warning", "!match nobody")
+	n.troupe("apply --dry-run -f "+asUser, "write principal", "User:Group:ops", "failed")
+	n.troupe("apply --yes -f "+file(t, groupFile), "!warning", "!nobody")
 	n.troupe("acl allow User:Group:ops read topic orders", "User:Group:ops")
 	n.troupe("acl allow Group:sales all topic ord --prefix --principal")
 	n.troupe("acl test ann read topic orders --member-of sales", "allow Group:sales all topic prefix ord")
@@ -273,7 +279,7 @@ func TestBackupsAndMirrorsKeepGroupRulesAndWarn(t *testing.T) {
 	source.troupe("apply --yes -f " + file(t, groupFile))
 	source.troupe("backup create " + store)
 	restored := start(t)
-	restored.troupe("restore "+store, "match nobody")
+	restored.troupe("restore "+store, "allow nobody")
 	restored.troupe("acl list", "Group:ops")
 
 	standby := start(t)
@@ -283,7 +289,7 @@ func TestBackupsAndMirrorsKeepGroupRulesAndWarn(t *testing.T) {
 	})
 	wait.Until(t, patience, "the mirror warns", func() bool {
 		out := standby.run("", "mirror", "verify", "main", "--command-config", file(t, rootProperties))
-		return strings.Contains(out, "match nobody here")
+		return strings.Contains(out, "allow nobody here")
 	})
 }
 

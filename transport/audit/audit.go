@@ -144,7 +144,7 @@ func (l *Log) LoggedIn(who Client) {
 	}
 	l.roster.noteLogin(who)
 	attributes := l.identify(who)
-	if who.Groups != nil {
+	if len(who.Groups.Names()) > 0 {
 		attributes = append(attributes, "groups", shorten(strings.Join(who.Groups.Names(), ",")))
 	}
 	l.record(&l.logins, event{slog.LevelInfo, loggedIn, shorten(who.Principal), who.Listener, who.host()}, "principal",

@@ -78,7 +78,8 @@ func onCreateACLs(c stage.Context, r *Request, q *kmsg.CreateACLsRequest) {
 		respond(c, nil, refused)
 		return
 	}
-	askController(c, r, ask, adminTimeout, respond)
+	passed, s := screen(ask.ACLs, r.newRules(&q.UnknownTags).checkACL)
+	s.ask(c, r, &message.CreateACLs{ACLs: passed}, respond)
 }
 
 func onDeleteACLs(c stage.Context, r *Request, q *kmsg.DeleteACLsRequest) {

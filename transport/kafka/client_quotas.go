@@ -141,7 +141,8 @@ func onAlterClientQuotas(c stage.Context, r *Request, q *kmsg.AlterClientQuotasR
 		respond(c, nil, refusal(refused))
 		return
 	}
-	askController(c, r, ask, adminTimeout, respond)
+	passed, s := screen(ask.Entries, r.newRules(&q.UnknownTags).checkQuota)
+	s.ask(c, r, &message.AlterClientQuotas{Entries: passed, ValidateOnly: ask.ValidateOnly}, respond)
 }
 
 // haveQuotas reports whether an image has the changes that were accepted. all has a problem for

@@ -17,9 +17,14 @@ var createTopics = api{key: 19, min: 0, max: 7, lease: changesMetadata,
 func onCreateTopics(c stage.Context, r *Request, q *kmsg.CreateTopicsRequest) {
 	ask := &message.CreateTopics{ValidateOnly: q.ValidateOnly}
 	resp := kmsg.NewPtrCreateTopicsResponse()
+	forbidden := ""
 	for _, t := range q.Topics {
 		if refused := r.checkCreateTopic(c, t.Topic); refused != message.OK {
-			resp.Topics = append(resp.Topics, createTopicResponse(r, message.TopicCreated{Name: t.Topic, Problem: message.Problem{Code: refused, Message: "Authorization failed."}}))
+			if forbidden == "" {
+				forbidden = r.creationRefusal()
+			}
+			p := message.Problem{Code: refused, Message: forbidden}
+			resp.Topics = append(resp.Topics, createTopicResponse(r, message.TopicCreated{Name: t.Topic, Problem: p}))
 			continue
 		}
 		n := newTopic(t)

@@ -57,6 +57,12 @@ var ownCases = []ownCase{
 	{10200, "Resume", `{"resume":7}`, "alter lease"},
 	{10200, "", `{"later":1}`, "alter lease"},
 
+	{10900, "Check", `{"check":[{}]}`, "alter lease"},
+	{10900, "ACLs", `{"acls":true}`, ""},
+	{10900, "Quotas", `{"quotas":true}`, ""},
+	{10900, "Decide", `{"decide":[{}]}`, ""},
+	{10900, "", `{"later":1}`, ""},
+
 	{10300, "Status", `{"status":{}}`, "alter lease"},
 	{10300, "Rights", `{"rights":{}}`, "alter lease"},
 	{10300, "TakeOver", `{"take_over":true}`, "alter lease"},

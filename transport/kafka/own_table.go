@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 	"github.com/troupe-broker/troupe/transport/kafka/cut"
@@ -79,6 +80,18 @@ var ownTags = []ownTag{
 			{name: "Accounts", needs: toAlterCluster, handle: typed(onMirrorAccounts)},
 			{name: "Credentials", needs: toAlterCluster, handle: typed(onMirrorCredentials)},
 			{name: anyQuery, needs: toAlterMirrors, handle: refuseUnknown},
+		},
+	},
+	{
+		tag: access.QueryTag, query: reflect.TypeFor[access.Query](), bytesMax: access.QueryBytesMax,
+		toDecode: noNeeds, refuse: refuseRulesQuery,
+		operations: []ownOperation{
+			{name: "Check", needs: toAlterCluster, handle: typed(rulesQuery.check)},
+			// These replies are only about the client's own login.
+			{name: "ACLs", needs: noNeeds, handle: typed(rulesQuery.listACLs)},
+			{name: "Quotas", needs: noNeeds, handle: typed(rulesQuery.listQuotas)},
+			{name: "Decide", needs: noNeeds, handle: typed(rulesQuery.decide)},
+			{name: anyQuery, needs: noNeeds, handle: refuseUnknown},
 		},
 	},
 	{

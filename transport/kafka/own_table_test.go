@@ -82,7 +82,7 @@ func TestEachOwnOperationHasARow(t *testing.T) {
 
 func TestOwnQueriesAreJSONOfALimitedSize(t *testing.T) {
 	limits := map[uint32]int{10100: 256 << 10, 10200: 256 << 10, 10300: 4 << 20, 10400: 2 << 20, 10401: 64 << 20,
-		10500: 2 << 20, 10600: 16 << 10, 10700: 128 << 10, 10800: 1 << 10}
+		10500: 2 << 20, 10600: 16 << 10, 10700: 128 << 10, 10800: 1 << 10, 10900: 256 << 10}
 	for _, tag := range ownTags {
 		if tag.bytesMax != limits[tag.tag] {
 			t.Errorf("the tag %d takes %d bytes, want %d", tag.tag, tag.bytesMax, limits[tag.tag])

@@ -137,7 +137,10 @@ func onAlterUserSCRAM(c stage.Context, r *Request, q *kmsg.AlterUserSCRAMCredent
 			return
 		}
 	}
-	askController(c, r, ask, adminTimeout, respond)
+	passed := *ask
+	upsertions, s := screen(ask.Upsertions, r.newRules(&q.UnknownTags).checkUser)
+	passed.Upsertions = upsertions
+	append(make(screened, len(ask.Deletions)), s...).ask(c, r, &passed, respond)
 }
 
 // haveCredentials reports whether an image has the changes that were accepted. all has a problem

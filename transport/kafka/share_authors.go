@@ -44,7 +44,7 @@ func (a authoredChange) check(c stage.Context, then func(c stage.Context, p mess
 		return
 	}
 	client := r.conn.currentAccess(r.Image).client
-	a.author = access.Author{Principal: client.Principal, Address: client.Address, Groups: client.Groups.Names()}
+	a.author = access.Author{Principal: client.Principal, Address: client.Address, Groups: client.Groups.Encode()}
 	a.lookUpTopics(c, func(c stage.Context, found *message.ShareTopicsLookedUp, code message.Code) {
 		p := message.Problem{Code: message.CoordinatorNotAvailable,
 			Message: "The rights to the group's topics cannot be checked without its coordinator. Try again."}

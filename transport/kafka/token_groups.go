@@ -14,7 +14,7 @@ import (
 // withholdFromExpired refuses a fetch whose token has expired while it waited. The client chooses
 // the wait, so it could otherwise get records that were written hours after it left its group.
 func (k *connection) withholdFromExpired(c stage.Context, r *Request) {
-	if k.groups == nil || k.login == nil || r.closeReason != nil {
+	if len(k.groups.Names()) == 0 || k.login == nil || r.closeReason != nil {
 		return
 	}
 	if (kmsg.Key(r.Key) == kmsg.Fetch || r.Key == shareFetchKey) && k.login.HasExpired(c.Now()) {
@@ -24,8 +24,11 @@ func (k *connection) withholdFromExpired(c stage.Context, r *Request) {
 
 // checkKeepsGroups refuses a delegation token by which the client would be itself without its
 // groups, and so without their denies.
-func (k *connection) checkKeepsGroups(t *message.DelegationToken) message.Code {
-	if k.groups == nil || t.Owner != k.principal || k.opts.policy == nil || k.opts.policy.IsSuperUser(k.principal) {
+func (r *Request) checkKeepsGroups(t *message.DelegationToken) message.Code {
+	k := r.conn
+	policy := k.opts.policy
+	isExempt := t.Owner != k.principal || policy == nil || policy.IsSuperUser(k.principal)
+	if isExempt || !policy.NeedsGroups(r.Image, k.groups) {
 		return message.OK
 	}
 	k.opts.Audit.Denied(k.auditClient(), kmsg.CreateDelegationToken.Name(), createsTokens(t.Owner),

@@ -116,7 +116,8 @@ func (l *Login) tokenProof(realm Realm) func() bool {
 	return func() bool {
 		bearer, err := realm.SASL.Tokens().Bearer(time.Now(), l.token)
 		return err == nil && "User:"+bearer.User == l.Principal &&
-			(bearer.Groups == nil || slices.Equal(bearer.Groups.Names(), l.Groups.Names()))
+			(bearer.Groups == nil || bearer.Groups.AreUnknown() ||
+				slices.Equal(bearer.Groups.Encode(), l.Groups.Encode()))
 	}
 }
 

@@ -5,6 +5,7 @@ package access
 import (
 	"maps"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,7 +39,13 @@ func NewPolicy(l setting.Layers) *Policy {
 
 // ReadsGroups reports whether logins at this node can have groups. It is not for each request.
 func (p *Policy) ReadsGroups() bool {
-	return p != nil && setting.Layers{Static: p.static}.ReadsGroups()
+	if p == nil || !(setting.Layers{Static: p.static}).ReadsGroups() {
+		return false
+	}
+	return slices.ContainsFunc(p.static.Names(), func(name string) bool { // unsigned tokens give none
+		keys, _ := p.static.Get(name)
+		return strings.HasSuffix(name, "sasl.oauthbearer.jwks.endpoint.url") && keys != ""
+	})
 }
 
 // IsSuperUser reports whether a principal is in super.users. Without a policy, none is.
@@ -61,7 +68,7 @@ type Client struct {
 	Principal string
 	// Address is the client's IP address, as NormalAddress returns it.
 	Address netip.Addr
-	// Groups is nil unless the client has logged in with a signed token. NATS clients never have,
+	// Groups is nil unless the client has logged in with an OAuth token. NATS clients never have,
 	// and only they are sent as JSON.
 	Groups *Groups `json:"-"`
 }
@@ -98,6 +105,8 @@ type Decision struct {
 	Reason  Reason
 	// ACL is the rule that decided, if Reason is ByACL.
 	ACL *message.ACL
+	// IsPresumed is set if ACL denies a group that the client is only possibly in.
+	IsPresumed bool
 }
 
 // Decide returns whether a client may do something. One rule that denies it outweighs all that
@@ -120,7 +129,8 @@ func (p *Policy) Decide(img *image.Image, c Client, a Action) Decision {
 			continue
 		}
 		if rule.Permission == kmsg.ACLPermissionTypeDeny {
-			return Decision{Reason: ByACL, ACL: rule}
+			group, isGroup := strings.CutPrefix(rule.Principal, message.GroupPrefix)
+			return Decision{Reason: ByACL, ACL: rule, IsPresumed: isGroup && c.Groups != nil && !c.Groups.has(group)}
 		}
 		d = Decision{Allowed: true, Reason: ByACL, ACL: rule}
 	}
@@ -166,20 +176,14 @@ func isWildcard(a *message.ACL) bool {
 
 // matches reports whether a rule is about the client.
 func (c *Client) matches(a *message.ACL) bool {
-	isNamed := a.Principal == c.Principal || a.Principal == "User:*" || c.Groups.include(a.Principal)
-	return isNamed && (a.Host == "*" || c.hasAddress(a.Host))
+	isNamed := a.Principal == c.Principal || a.Principal == "User:*" || c.Groups.match(a)
+	return isNamed && (a.Host == "*" || ParseHost(a.Host).Contains(c.Address))
 }
 
 // Concerns reports whether a rule is about the client and covers an operation, on whatever
 // resources.
 func (c *Client) Concerns(a *message.ACL, op kmsg.ACLOperation) bool {
 	return c.matches(a) && covers(a, op)
-}
-
-// hasAddress compares addresses by value, because Kafka writes IPv6 addresses without "::".
-func (c *Client) hasAddress(host string) bool {
-	a, err := netip.ParseAddr(host)
-	return err == nil && NormalAddress(a) == c.Address
 }
 
 // names reports whether a rule is about an operation itself.

@@ -142,6 +142,12 @@ func TestAddressesAreComparedByValue(t *testing.T) {
 		{"127.0.0.1", "127.0.0.1", true},
 		{"127.0.0.2", "127.0.0.1", false},
 		{"localhost", "127.0.0.1", false},
+		{"192.0.2.9/24", "192.0.2.200", true},
+		{"192.0.2.0/25", "192.0.2.200", false},
+		{"::ffff:192.0.2.0/120", "192.0.2.200", true},
+		{"2001:db8::/32", "2001:db8:1::7", true},
+		{"0.0.0.0/0", "::1", false},
+		{"192.0.2.0/33", "192.0.2.0", false},
 	} {
 		rule := message.ACL{Principal: "User:a", Host: c.host}
 		who := Client{Principal: "User:a", Address: netip.MustParseAddr(c.address)}

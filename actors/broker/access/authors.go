@@ -15,7 +15,7 @@ import (
 type Author struct {
 	Principal string     `json:"principal"`
 	Address   netip.Addr `json:"address"`
-	// Groups were in the user's token at that time.
+	// Groups were in the user's token at that time. They are the result of Groups.Encode.
 	Groups []string `json:"groups,omitempty"`
 	// Topics are those of the group that the user could read at that time.
 	Topics []string `json:"topics,omitempty"`

@@ -28,6 +28,9 @@ func (d Decision) String() string {
 	case NotConfigured:
 		return "authorizer.class.name is not set"
 	}
+	if d.IsPresumed {
+		return Text(d.ACL) + ", since the login may be a member: the node reads no list of groups from its token"
+	}
 	return Text(d.ACL)
 }
 

@@ -21,7 +21,7 @@ const Header = "Nats-Schedule-Author"
 
 // Encode returns the header's value for a client, such as "User:anna?host=192.0.2.7&stored=true".
 func Encode(img *image.Image, who access.Client) string {
-	details := url.Values{"group": who.Groups.Names()}
+	details := url.Values{"group": who.Groups.Encode()}
 	if who.Address.IsValid() {
 		details.Set("host", who.Address.String())
 	}
@@ -33,8 +33,8 @@ func Encode(img *image.Image, who access.Client) string {
 
 // Required returns the shortest value of the header that decides as Encode's does now. It is the
 // principal alone, unless groups, the address or an earlier deletion of the name matter.
-func Required(img *image.Image, who access.Client) string {
-	isPlain := who.Groups == nil && !isDeleted(img, who.Principal)
+func Required(policy *access.Policy, img *image.Image, who access.Client) string {
+	isPlain := !policy.NeedsGroups(img, who.Groups) && !isDeleted(img, who.Principal)
 	for rule := range img.ACLs() {
 		isPlain = isPlain && (rule.Host == "*" || (rule.Principal != who.Principal && rule.Principal != "User:*"))
 	}

@@ -70,7 +70,7 @@ func TestThePrincipalAloneNamesAnAuthorUnlessMoreMatters(t *testing.T) {
 			runs := func(value string) bool {
 				return checker.MayRun(img, Schedule{Author: value, Topic: "s", Target: "s.a"})
 			}
-			if got := Required(img, who); (got == who.Principal) != isEnough || !runs(got) ||
+			if got := Required(nil, img, who); (got == who.Principal) != isEnough || !runs(got) ||
 				runs(who.Principal) != isEnough {
 				t.Errorf("case %d of %t requires %s", i, isEnough, got)
 			}

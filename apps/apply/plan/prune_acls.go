@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/apps/manifest"
 	"github.com/troupe-broker/troupe/apps/security"
 	"github.com/troupe-broker/troupe/internal/format/text"
@@ -16,13 +17,19 @@ import (
 func (p *planner) pruneACLs(declared, after map[security.Rule]bool) {
 	callers, kept := p.callers(), map[string]bool{}
 	var pruned []security.Rule
-	var foreign []string
+	var foreign, guests []string
+	groups := map[string]bool{}
+	for r := range declared {
+		groups[r.Principal] = r.IsForGroup()
+	}
 	for _, r := range p.state.Rules {
 		switch {
 		case declared[r], p.Prune.excludesOfUser(ACL, userOf(r), r.Name):
 		case !p.Prune.coversRule(r):
 			p.leave(ACL, ruleName(r), userOf(r), p.typed.coversRule(r))
-		case !p.owns(r):
+		case !p.owns(r, groups) && allows(r) && p.Prune.coversResource(r):
+			guests = append(guests, ruleName(r))
+		case !p.owns(r, groups):
 			foreign = append(foreign, ruleName(r))
 		case callers[r.Principal] && allows(r):
 			kept[userOf(r)] = true
@@ -37,6 +44,10 @@ func (p *planner) pruneACLs(declared, after map[security.Rule]bool) {
 	if len(foreign) > 0 {
 		p.Warn(manifest.Place{}, "ACLs that may be another team's are pruned only by a scope that begins with acl: (%s)",
 			firstFew(foreign))
+	}
+	if len(guests) > 0 {
+		p.differ(manifest.Place{}, "the files lack ACLs that give access to the scope, and may be another team's "+
+			"(%s): declare or --exclude them, or prune them with a scope that begins with acl:", firstFew(guests))
 	}
 	pruned = p.keepWidening(pruned, after, func(r security.Rule, rest []security.Rule) bool {
 		return p.state.Policy.AllowsByDefault && security.IsFirst(r, rest)
@@ -69,12 +80,15 @@ func (p *planner) reportKept(declared, after map[security.Rule]bool) {
 	}
 }
 
-// owns gives a rule whose user or resource is in the scope to one team: a grant to that of its
-// user, and a denial or a rule for everyone to that of its resource.
-func (p *planner) owns(r security.Rule) bool {
+// owns gives a rule whose user or resource is in the scope to one team: a grant to the team of its
+// user or group, and a denial or a rule for everyone to the team of its resource. groups has the
+// principals of the groups that the files name.
+func (p *planner) owns(r security.Rule, groups map[string]bool) bool {
 	switch user := userOf(r); {
 	case p.Prune.explicit().coversRule(r):
 		return true
+	case allows(r) && r.IsForGroup():
+		return groups[r.Principal] || p.Prune.coversOfUser(ACL, user, strings.TrimPrefix(user, message.GroupPrefix))
 	case allows(r) && user != "*":
 		return p.users[user] || p.Prune.coversOfUser(ACL, user)
 	}

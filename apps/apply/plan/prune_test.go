@@ -46,6 +46,29 @@ func TestOwnersOfACLs(t *testing.T) {
 	})
 }
 
+func TestACLsOfGroupsThatAreRemovedFromTheFiles(t *testing.T) {
+	rule := func(group, operation, topic string) string {
+		return "- {principal: 'Group:" + group + "', allow: " + operation + ", topic: " + topic + "}\n"
+	}
+	reads, writes := "acls:\n"+rule("cash", "read", "pay.in"), rule("cash", "write", "pay.in")
+	checkPlans(t, []planCase{
+		{name: "named in the files", has: reads + writes, files: reads, scope: "pay.*",
+			want: "delete acl allow Group:cash write topic pay.in"},
+		{name: "named like the scope", has: "acls:\n" + rule("pay", "read", "pay.in"), files: "acls: []", scope: "pay*",
+			want: "delete acl allow Group:pay read topic pay.in"},
+		{name: "outside the scope", has: reads + rule("cash", "read", "shop") + rule("pay", "read", "shop"),
+			files: reads, scope: "pay*"},
+		{name: "excluded", has: reads, files: "acls: []", scope: "pay.*", exclude: "acl:Group:cash"},
+	})
+	scope, _ := ParseScope([]string{"pay.*"}, nil)
+	for _, has := range []string{reads, "acls: [{user: guest, allow: read, topic: pay.in}]"} {
+		p := Make(read(t, "acls: []"), stateOf(read(t, has)), Options{Prune: scope})
+		if len(p.Changes) > 0 || !p.HasDrift() {
+			t.Errorf("%s gives the changes %q, and drift: %t", has, summary(p), p.HasDrift())
+		}
+	}
+}
+
 func TestOldLogins(t *testing.T) {
 	kafkaUser := func(login string) string {
 		return "{apiVersion: kafka.strimzi.io/v1, kind: KafkaUser, metadata: {name: app}, spec: {" + login + "}}"

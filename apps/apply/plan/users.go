@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/apps/manifest"
 	"github.com/troupe-broker/troupe/apps/security"
@@ -89,6 +90,9 @@ func (p *planner) planPassword(u manifest.User, has []string, password Password)
 		c.Details[0].To = new("generated into " + password.File)
 	} else {
 		err = cmp.Or(err, security.CheckNewPassword(password.Value))
+	}
+	if len(has) == 0 {
+		err = cmp.Or(err, access.CheckNewUser(u.Name))
 	}
 	if err != nil {
 		p.Refuse(u.Place, "user %s: %v", u.Name, err)

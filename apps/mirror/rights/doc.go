@@ -21,8 +21,8 @@
 //   - in a failback, a user who was deleted on the former primary and can still log in at the
 //     source;
 //   - an ACL that the target lacks, and a deny of its own that overrides a copied grant;
-//   - a target without authorizer.class.name, which stores ACLs but does not enforce them. From
-//     Kafka, this fails no command;
+//   - a target without authorizer.class.name, which stores ACLs but does not enforce them. No
+//     mirror is created there while its source has ACLs. Later ones from Kafka fail no command;
 //   - a different allow.everyone.if.no.acl.found, if the source lets the mirror find out;
 //   - differences in super.users, from a Troupe source that allows DescribeConfigs on the cluster.
 //

@@ -50,7 +50,7 @@ func (s Set) Find(name string) any {
 }
 
 // CheckName refuses a name in the syntax of JSONPath. Find would find nothing by it, and a token
-// without groups escapes every deny for a group.
+// without the claim gets every deny for a group, and no allow.
 func CheckName(name string) error {
 	if strings.HasPrefix(name, "$.") || strings.HasPrefix(name, "@.") || strings.Contains(name, "[") {
 		return fmt.Errorf("%s is a JSONPath: write the claim's name, or a path such as realm_access.roles", name)
@@ -95,7 +95,7 @@ type GroupsError string
 func (e GroupsError) Error() string { return string(e) }
 
 // Groups returns all groups in a claim, or a GroupsError. It never returns a part of them, since a
-// deny may be for the missing one. A token without the claim has none.
+// deny may be for the missing one. A token without the claim gives no error.
 func (s Set) Groups(name string) ([]string, error) {
 	refuse := func(format string, values ...any) ([]string, error) {
 		return nil, GroupsError(fmt.Sprintf("the token's claim %s ", name) + fmt.Sprintf(format, values...))

@@ -42,7 +42,7 @@ type OAuth struct {
 	ClockSkew time.Duration
 	// SubClaim and ScopeClaim are the claims with the user's name and with the scopes.
 	SubClaim, ScopeClaim string
-	// GroupsClaim is the claim with the user's groups; empty: nobody has any.
+	// GroupsClaim is the claim with the user's groups; empty: they are unknown.
 	GroupsClaim string
 	// Scope lists the scopes that a token must have.
 	Scope []string
@@ -248,11 +248,11 @@ func (o *OAuth) check(now time.Time, token string) (b Bearer, err error) {
 	if strings.TrimSpace(user) == "" {
 		return b, fmt.Errorf("the token has no user (%s)", o.SubClaim)
 	}
-	var groups []string
+	groups := access.UnknownGroups()
 	if o.ReadsGroups() {
-		groups, err = claims.Groups(o.GroupsClaim)
+		groups, err = access.GroupsOfToken(claims, o.GroupsClaim)
 	}
-	return Bearer{User: user, Groups: access.NewGroups(groups), expires: expires}, err
+	return Bearer{User: user, Groups: groups, expires: expires}, err
 }
 
 // checkIssuer refuses a token of another issuer that has the same keys.

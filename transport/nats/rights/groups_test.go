@@ -34,7 +34,8 @@ func TestAnAdministratorMayBeInADeniedGroup(t *testing.T) {
 			t.Fatal(err)
 		}
 		for claim, want := range map[string]bool{"": c.without, "groups": c.with} {
-			static := setting.NewValues(map[string]string{"authorizer.class.name": "acl", setting.GroupsClaim: claim})
+			static := setting.NewValues(map[string]string{"authorizer.class.name": "acl", setting.GroupsClaim: claim,
+				"sasl.oauthbearer.jwks.endpoint.url": "file:///keys.json"})
 			rules := &Rules{policy: access.NewPolicy(setting.Layers{Static: static}), image: img}
 			if got := rules.deniedAdministrator("pay") != nil; got != want {
 				t.Errorf("%+v with the claim %q: %v", c, claim, got)

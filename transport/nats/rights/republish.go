@@ -3,7 +3,6 @@ package rights
 import (
 	"cmp"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -96,10 +95,10 @@ func (r *Rules) deniedAdministrator(topic string) *message.ACL {
 }
 
 // clientOfRules returns a client that the first rule is about. The second one gives the principal
-// and the address where the first has *. Only the identity provider knows who is in a group, so
-// with readsGroups the client is a member of those that the rules name.
+// and the address where the first is wider. Only the identity provider knows who is in a group, so
+// with readsGroups the client is a member of each group that the rules name.
 func clientOfRules(first, second *message.ACL, readsGroups bool) access.Client {
-	principal, host := first.Principal, first.Host
+	principal := first.Principal
 	if principal == "User:*" || (readsGroups && first.IsForGroup()) {
 		principal = second.Principal
 	}
@@ -109,9 +108,10 @@ func clientOfRules(first, second *message.ACL, readsGroups bool) access.Client {
 			groups = append(groups, name)
 		}
 	}
-	if host == "*" {
-		host = second.Host
+	hosts := access.ParseHost(first.Host) // without any, only rules for all hosts apply
+	other := access.ParseHost(second.Host)
+	if first.Host == "*" || (hosts.Overlaps(other) && other.Bits() > hosts.Bits()) {
+		hosts = other
 	}
-	address, _ := netip.ParseAddr(host) // without one, only rules for all hosts apply
-	return access.Client{Principal: principal, Address: access.NormalAddress(address), Groups: access.NewGroups(groups)}
+	return access.Client{Principal: principal, Address: hosts.Addr(), Groups: access.NewGroups(groups)}
 }

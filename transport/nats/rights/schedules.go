@@ -56,7 +56,7 @@ func (p *Producer) MissingAuthor(headers record.Headers) string {
 		return ""
 	}
 	full := author.Header + ": " + author.Encode(p.Image, p.Who)
-	want := author.Header + ": " + author.Required(p.Image, p.Who)
+	want := author.Header + ": " + author.Required(p.Policy, p.Image, p.Who)
 	if len(named) == 1 && (named[0] == want || named[0] == full) {
 		return ""
 	}
