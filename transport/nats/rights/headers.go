@@ -114,6 +114,8 @@ type Producer struct {
 	Who    access.Client
 	// client is nil until a header needs a right.
 	client *client
+	// fullAuthor and requiredAuthor are the headers that name it; empty until a schedule needs them.
+	fullAuthor, requiredAuthor string
 }
 
 // Lacks returns the right that the producer lacks for a header in a topic, if there is one.

@@ -55,10 +55,12 @@ func (p *Producer) MissingAuthor(headers record.Headers) string {
 	if !isSchedule || p.Policy.IsSuperUser(p.Who.Principal) {
 		return ""
 	}
-	full := author.Header + ": " + author.Encode(p.Image, p.Who)
-	want := author.Header + ": " + author.Required(p.Policy, p.Image, p.Who)
-	if len(named) == 1 && (named[0] == want || named[0] == full) {
+	if p.fullAuthor == "" {
+		p.fullAuthor = author.Header + ": " + author.Encode(p.Image, p.Who)
+		p.requiredAuthor = author.Header + ": " + author.Required(p.Policy, p.Image, p.Who)
+	}
+	if len(named) == 1 && (named[0] == p.requiredAuthor || named[0] == p.fullAuthor) {
 		return ""
 	}
-	return want
+	return p.requiredAuthor
 }
