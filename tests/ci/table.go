@@ -168,7 +168,8 @@ func operationJobs() []*job {
 			job{name: "commands", packages: "cmd/..."},
 			job{name: "apply", packages: "apps/kubernetes tests/apply", watches: "apps/apply apps/manifest apps/security"},
 			job{name: "teams", packages: "tests/teams",
-				watches: ports + "actors/broker apps/security apps/callers apps/proxy apps/console apps/mirror"},
+				watches: ports + "actors/broker apps/security apps/callers apps/proxy apps/console apps/mirror " +
+					"apps/apply apps/manifest internal/client/budget docs/operate/teams.md"},
 			job{name: "backups", packages: "apps/backups"},
 			job{name: "kafkatools", packages: "tests/kafkatools", watches: "apps/kafkatools"},
 			job{name: "readers", packages: "tests/readers", watches: "internal/client apps/connect/worker/task"},

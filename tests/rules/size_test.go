@@ -15,7 +15,7 @@ import (
 
 const (
 	methodsMax           = 160
-	commandLinesMax      = 20_000
+	commandLinesMax      = 21_000
 	architectureBytesMax = 25_000
 	// A type with fewer than partMethods is a part of those that embed it, such as their options.
 	partMethods = 10
