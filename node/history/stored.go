@@ -96,7 +96,9 @@ func largestTopics(img *image.Image, led map[message.PartitionID]int64, count in
 	}
 	byName := func(a, b http.TopicSize) int { return cmp.Compare(a.Topic, b.Topic) }
 	if len(all) > count {
-		slices.SortFunc(all, func(a, b http.TopicSize) int { return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), byName(a, b)) })
+		slices.SortFunc(all, func(a, b http.TopicSize) int {
+			return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), byName(a, b))
+		})
 		rest := http.TopicSize{Topic: usage.Other}
 		for _, t := range all[count:] {
 			rest.Bytes += t.Bytes

@@ -26,7 +26,8 @@ const heldBackShare = 0.25
 
 // quotaFlags has the flags of "troupe quota set".
 var quotaFlags = map[string]string{"producer_byte_rate": "--produce", "consumer_byte_rate": "--consume",
-	"request_percentage": "--cpu", "controller_mutation_rate": "--mutations", "connection_creation_rate": "--connections"}
+	"request_percentage": "--cpu", "controller_mutation_rate": "--mutations",
+	"connection_creation_rate": "--connections"}
 
 func throttlesIn(replies []nodeReply) []Throttle {
 	all := []Throttle{}

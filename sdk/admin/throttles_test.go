@@ -33,8 +33,8 @@ func TestOnlyAMembersOwnThrottleExplainsItsLag(t *testing.T) {
 }
 
 func TestAThrottledGroupIsNeitherStuckNorShortOfConsumers(t *testing.T) {
-	for pace, want := range map[progress.State]Severity{progress.Growing: SeverityNotice, progress.Overdue: SeverityNotice,
-		progress.FallingBehind: SeverityWarning} {
+	for pace, want := range map[progress.State]Severity{progress.Growing: SeverityNotice,
+		progress.Overdue: SeverityNotice, progress.FallingBehind: SeverityWarning} {
 		in, g := newTimelineInquiry(), &groupFacts{name: "reports", members: []memberFacts{{}}}
 		in.Watch = DefaultWatch
 		backlog := []*partitionBacklog{{partitionRef: partitionRef{"orders", 0}, owner: &g.members[0],

@@ -106,7 +106,8 @@ func sumUsage(replies []nodeReply, missing []int32) (*Usage, error) {
 		}
 	}
 	slices.Sort(missing)
-	return &Usage{Topics: topics.sorted(), Users: users.sorted(), Throttles: throttlesIn(replies), Missing: missing}, nil
+	return &Usage{Topics: topics.sorted(), Users: users.sorted(), Throttles: throttlesIn(replies),
+		Missing: missing}, nil
 }
 
 // MissingText returns a sentence on the missing nodes; empty if there are none.

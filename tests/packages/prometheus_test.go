@@ -70,7 +70,8 @@ func TestPrometheusCountsAJobOfThreeSeconds(t *testing.T) {
 	})
 	job := b.NewClient(t, kgo.ProducerBatchCompression(kgo.NoCompression()))
 	for range records {
-		must(t, job.ProduceSync(t.Context(), &kgo.Record{Topic: "ads.weekly", Value: make([]byte, recordBytes)}).FirstErr())
+		r := &kgo.Record{Topic: "ads.weekly", Value: make([]byte, recordBytes)}
+		must(t, job.ProduceSync(t.Context(), r).FirstErr())
 		time.Sleep(3 * time.Second / records)
 	}
 	for _, series := range []string{`troupe_topic_bytes_total{direction="in",topic="ads.weekly"}`,

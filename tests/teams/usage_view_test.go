@@ -80,7 +80,7 @@ func TestAMemberSeesOnlyItsOwnUsage(t *testing.T) {
 	token := n.Sign(map[string]any{"sub": "3f2b", "preferred_username": "ann", "groups": []string{"ads"},
 		"iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix()})
 	write(t, n.NewClient(t, byToken(token)), "ads.clicks", 10, text)
-	wait.Until(t, patience, "the name is known", func() bool { return n.usage("--by user")["3f2b"].ReadableName == "ann" })
+	wait.Equal(t, patience, "ann", func() string { return n.usage("--by user")["3f2b"].ReadableName })
 	if metric(t, `user_info{name="ann",user="3f2b"`, n.Broker) != 1 {
 		t.Error("the metrics lack the readable name")
 	}

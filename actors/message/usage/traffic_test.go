@@ -14,7 +14,8 @@ func TestFurtherNamesShareOneFlowUntilThereIsRoom(t *testing.T) {
 	}
 	all := traffic.Users.All()
 	names := slices.Sorted(maps.Keys(all))
-	if !slices.Equal(names, []string{Other, "a?", strings.Repeat("b", 128)}) || all[Other].Counts.Bytes[In].Load() != 20 {
+	if !slices.Equal(names, []string{Other, "a?", strings.Repeat("b", 128)}) ||
+		all[Other].Counts.Bytes[In].Load() != 20 {
 		t.Fatalf("there are the flows %q", names)
 	}
 	traffic.Users.Forget(func(name string, _ *Flow) bool { return name == "a?" })

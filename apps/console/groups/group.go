@@ -94,7 +94,8 @@ func groupPage(r *web.Request) (*web.Page, error) {
 	if g.Err != nil {
 		page.Add(web.Problem("Members or offsets are missing", g.Err))
 	}
-	if e, err := explain(); err == nil && (e.Stuck || isHarmful) {
+	isThrottled := func(c admin.Cause) bool { return c.Reason == admin.ReasonThrottled }
+	if e, err := explain(); err == nil && (e.Stuck || isHarmful || slices.ContainsFunc(e.Causes, isThrottled)) {
 		page.Add(explained.Blocks(e, func(c admin.Cause) []web.Link { return g.removal(c.Member, "Remove member") })...)
 	}
 	page.Add(g.outside()...)

@@ -121,7 +121,8 @@ func (v usageView) throttles(all []admin.Throttle) *web.Table {
 	type row = admin.Throttle
 	table := web.NewTable(v.r, "throttles", all, []web.Column[row]{
 		{Name: "User", Cell: func(t row) web.Cell { return web.Name(t.User, "").WithNote(t.Name) }},
-		{Name: "Client ID", Searched: true, Cell: func(t row) web.Cell { return web.Name(t.ClientID, "").WithNote(t.Host) }},
+		{Name: "Client ID", Searched: true,
+			Cell: func(t row) web.Cell { return web.Name(t.ClientID, "").WithNote(t.Host) }},
 		{Name: "Quota", Cell: func(t row) web.Cell { return web.Text(t.QuotaText()) }},
 		{Name: "Node", Numeric: true, Minor: true, Cell: func(t row) web.Cell { return web.ID(t.Node) }},
 		{Name: "Throttled", Numeric: true, Minor: true, Cell: func(t row) web.Cell { return web.Duration(t.Total) }},
