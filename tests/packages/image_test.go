@@ -48,7 +48,7 @@ func TestContainersOfTheProductionImage(t *testing.T) {
 	p.each(t, "a file for Kafka's image", func(t *testing.T) {
 		p.run(t, "echo listeners=SASL_PLAINTEXT://:9092 >server.properties")
 		for flags, loss := range map[string]string{
-			"-v data:/var/lib/kafka/data": "the volume at /var/lib/kafka/data would stay empty",
+			"-v data:/var/lib/kafka/data":                                       "the volume at /var/lib/kafka/data would stay empty",
 			`-v "$HOME/server.properties:/mnt/shared/config/server.properties"`: "server.properties is not read",
 		} {
 			refused(t, p.script("podman run "+flags+" troupe"), loss)

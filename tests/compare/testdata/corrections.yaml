@@ -21,6 +21,12 @@
     - 'output: lost Brokers deleted\.topic\.auto\.create\.enable$'
     - 'troupe consume --read-committed: "" became "true"$'
 
+- script: names
+  reason: NATS and metrics were open beside a secured listener, and tokens of any issuer logged in.
+  patterns:
+    - 'Brokers (http|nats)\.security\.protocol > default: "PLAINTEXT" became "null"$'
+    - 'Brokers sasl\.oauthbearer\.allow\.unverified\.issuer > default: "true" became "false"$'
+
 - script: jobs
   reason: An edition hid a queue's rules, which are ordinary settings now.
   patterns:
