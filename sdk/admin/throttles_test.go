@@ -78,9 +78,9 @@ func TestUsageAddsUpNodesAndPrefixes(t *testing.T) {
 		t.Fatalf("got %+v, %v", u, err)
 	}
 	for want, prefixes := range map[string][]string{
-		"shop. 2220;logs 2;":            nil,
-		"shop. 2020;shop.eu. 200;no 0;": {"shop.eu.", "shop.", "no"},
-		"shop. 2200;dlq. 20;":           {"dlq.", "shop."},
+		"shop. 2200;dlq.shop. 20;logs 2;": nil,
+		"shop. 2200;shop.eu. 200;no 0;":   {"shop.eu.", "shop.", "no"},
+		"shop. 2200;dlq. 20;":             {"dlq.", "shop.", "shop."},
 	} {
 		got := ""
 		for _, row := range u.ByPrefix(prefixes...) {

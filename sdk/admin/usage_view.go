@@ -118,17 +118,17 @@ func (u *Usage) MissingText() string {
 	return "The part of " + nodesInWords(u.Missing) + " is missing, so the true values may be higher."
 }
 
-// ByPrefix returns the sums of topics. Each counts for the longest of the prefixes that it has, and
-// is left out if it has none. Without prefixes, a topic's prefix ends with its first dot, and the
-// dead letters in dlq.shop.jobs count for "shop.".
+// ByPrefix returns the sums of topics. As with budgets, a topic counts for every prefix that its
+// name begins with. Without prefixes, a topic's prefix ends with its first dot, or with the first
+// one after "dlq.".
 func (u *Usage) ByPrefix(prefixes ...string) []UsageRow {
 	sums := usageSums{}
 	for _, p := range prefixes {
 		sums.add(p, UsageRow{})
 	}
 	for _, t := range u.Topics {
-		if prefix, ok := prefixOf(t.Name, prefixes); ok {
-			sums.add(prefix, t)
+		for _, p := range prefixesOf(t.Name, prefixes) {
+			sums.add(p, t)
 		}
 	}
 	return sums.sorted()
@@ -137,27 +137,20 @@ func (u *Usage) ByPrefix(prefixes ...string) []UsageRow {
 // TopicsOf returns the topics that [Usage.ByPrefix] counts.
 func (u *Usage) TopicsOf(prefixes ...string) []UsageRow {
 	return slices.DeleteFunc(slices.Clone(u.Topics), func(t UsageRow) bool {
-		_, ok := prefixOf(t.Name, prefixes)
-		return !ok
+		return len(prefixesOf(t.Name, prefixes)) == 0
 	})
 }
 
-// prefixOf takes a name and its dead-letter topic for the same, unless a prefix names the latter.
-func prefixOf(topic string, prefixes []string) (longest string, found bool) {
-	own := strings.TrimPrefix(topic, "dlq.")
+// prefixesOf returns the prefixes for which a topic counts, each once.
+func prefixesOf(topic string, prefixes []string) (matching []string) {
 	if len(prefixes) == 0 {
-		return strings.SplitAfterN(cmp.Or(own, topic), ".", 2)[0], true
+		_, rest, _ := strings.Cut(strings.TrimPrefix(topic, "dlq."), ".")
+		return []string{strings.TrimSuffix(topic, rest)}
 	}
-	for _, name := range []string{topic, own} {
-		for _, p := range prefixes {
-			if strings.HasPrefix(name, p) && len(p) >= len(longest) {
-				longest = p
-				found = true
-			}
-		}
-		if found {
-			break
+	for _, p := range prefixes {
+		if strings.HasPrefix(topic, p) && !slices.Contains(matching, p) {
+			matching = append(matching, p)
 		}
 	}
-	return longest, found
+	return matching
 }

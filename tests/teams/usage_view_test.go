@@ -64,7 +64,7 @@ func TestAnIdleTopicKeepsItsSizeEverywhere(t *testing.T) {
 	n.awaitStored("ads.old", 0)
 	n.troupe("topic list", "SIZE", fmt.Sprint(2*size, " B"))
 	n.troupe("topic describe ads.archive --json", fmt.Sprint(`"stored_bytes": `, 2*size))
-	if got := n.usage(""); got["ads."].StoredBytes != 3*size || got["shop."].StoredBytes != size {
+	if got := n.usage(""); got["ads."].StoredBytes != 2*size || got["dlq.ads."].StoredBytes != size {
 		t.Errorf("with batches of %d bytes, the prefixes have %+v", size, got)
 	}
 	n.Kill()
