@@ -62,14 +62,14 @@ type usageView struct {
 
 type usageColumn = web.Column[admin.UsageRow]
 
-// sum returns a column of numbers that add up over nodes.
-func (v usageView) sum(name string, isMinor bool, cell func(admin.UsageRow) web.Cell) usageColumn {
-	return usageColumn{Name: name, Numeric: true, Minor: isMinor,
-		Cell: func(row admin.UsageRow) web.Cell { return lag.AtLeast(cell(row), v.isPartial) }}
+// sum marks the cells of numbers that add up over nodes, if a node is missing.
+func (v usageView) sum(cell func(admin.UsageRow) web.Cell) func(admin.UsageRow) web.Cell {
+	return func(row admin.UsageRow) web.Cell { return lag.AtLeast(cell(row), v.isPartial) }
 }
 
 func (v usageView) stored() usageColumn {
-	return v.sum("Stored", false, func(row admin.UsageRow) web.Cell { return web.Bytes(row.StoredBytes) })
+	return usageColumn{Name: "Stored", Numeric: true,
+		Cell: v.sum(func(row admin.UsageRow) web.Cell { return web.Bytes(row.StoredBytes) })}
 }
 
 // table returns one with the columns for traffic after the first ones.
@@ -77,13 +77,20 @@ func (v usageView) table(id, title, empty string, rows []admin.UsageRow, first .
 	type row = admin.UsageRow
 	records := func(n float64) web.Cell { return web.Measure(n, text.Rounded(n)+"/s") }
 	table := web.NewTable(v.r, id, rows, slices.Concat(first, []usageColumn{
-		v.sum("Written", false, func(r row) web.Cell { return bytesRate(r.PerSecond.BytesIn) }),
-		v.sum("Read", false, func(r row) web.Cell { return bytesRate(r.PerSecond.BytesOut) }),
-		v.sum("Records written", true, func(r row) web.Cell { return records(r.PerSecond.RecordsIn) }),
-		v.sum("Records read", true, func(r row) web.Cell { return records(r.PerSecond.RecordsOut) }),
-		v.sum("Written since start", true, func(r row) web.Cell { return web.Bytes(r.BytesIn) }),
-		v.sum("Read since start", true, func(r row) web.Cell { return web.Bytes(r.BytesOut) }),
-		v.sum("Throttled", true, func(r row) web.Cell { return web.Duration(r.Throttled()) }),
+		{Name: "Written", Numeric: true,
+			Cell: v.sum(func(r row) web.Cell { return bytesRate(r.PerSecond.BytesIn) })},
+		{Name: "Read", Numeric: true,
+			Cell: v.sum(func(r row) web.Cell { return bytesRate(r.PerSecond.BytesOut) })},
+		{Name: "Records written", Numeric: true, Minor: true,
+			Cell: v.sum(func(r row) web.Cell { return records(r.PerSecond.RecordsIn) })},
+		{Name: "Records read", Numeric: true, Minor: true,
+			Cell: v.sum(func(r row) web.Cell { return records(r.PerSecond.RecordsOut) })},
+		{Name: "Written since start", Numeric: true, Minor: true,
+			Cell: v.sum(func(r row) web.Cell { return web.Bytes(r.BytesIn) })},
+		{Name: "Read since start", Numeric: true, Minor: true,
+			Cell: v.sum(func(r row) web.Cell { return web.Bytes(r.BytesOut) })},
+		{Name: "Throttled", Numeric: true, Minor: true,
+			Cell: v.sum(func(r row) web.Cell { return web.Duration(r.Throttled()) })},
 	})...).Titled(title)
 	table.Empty = empty
 	table.IsPartial = v.isPartial
