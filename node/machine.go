@@ -29,7 +29,7 @@ func (m Machine) Start(ctx context.Context, c *Config, logs io.Writer) (*Node, e
 	if err := n.start(); err != nil {
 		return nil, withDamageRemedy(errors.Join(err, n.Close()))
 	}
-	go n.storeNames()
+	go storeNames(n.stage, n.audit.Roster(), n.closed)
 	n.output.Flush(StartLogTimeout)
 	return n, nil
 }

@@ -3,7 +3,10 @@ package node
 import (
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/transport/audit"
 )
 
 const (
@@ -12,21 +15,21 @@ const (
 	namesTimeout  = 5 * time.Second
 )
 
-// storeNames has the controller store the readable names in the tokens of this node's clients,
+// storeNames has the controller store the readable names in the tokens of a node's clients,
 // until the node is closed. Every node then knows them, also after a restart.
-func (n *Node) storeNames() {
+func storeNames(s stage.Stage, roster *audit.Roster, closed <-chan struct{}) {
 	for {
 		select {
-		case <-n.closed:
+		case <-closed:
 			return
 		case <-time.After(namesInterval):
 		}
-		img := n.currentImage()
-		if n.closing.Load() || img == nil || img.Level() < message.MessageLevel(&message.NotePeople{}) {
+		img, _ := s.Published(message.BrokerAt(s.Node())).(*image.Image)
+		if img == nil || img.Level() < message.MessageLevel(&message.NotePeople{}) {
 			continue
 		}
-		n.audit.Roster().StoreNames(func(people []message.Person) bool {
-			answer := ask(n.stage, message.ControllerAt(n.config.ID), &message.NotePeople{People: people}, namesTimeout)
+		roster.StoreNames(func(people []message.Person) bool {
+			answer := ask(s, message.ControllerAt(s.Node()), &message.NotePeople{People: people}, namesTimeout)
 			results, isAnswered := answer.(*message.Results)
 			return isAnswered && len(results.Problems) == 1 && results.Problems[0].Code == message.OK
 		})

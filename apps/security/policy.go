@@ -131,8 +131,8 @@ func (p Policy) Decider(rules []Rule) (allows func(principal string, a Action) b
 // Test reads the cluster's rules and settings, and decides by them. note is about groups, and may
 // be empty.
 func Test(ctx context.Context, client *kgo.Client, t Target) (answers []Answer, note string, err error) {
-	if answers = blockedAnswers(ctx, client, t); len(answers) > 0 {
-		return answers, "", nil
+	if blocked := blockedAnswers(ctx, client, t); len(blocked) > 0 {
+		return blocked, "", nil
 	}
 	rules, err := ListRules(ctx, client, t.Applicable())
 	if err != nil {

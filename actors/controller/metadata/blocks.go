@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 )
 
@@ -15,14 +16,18 @@ const (
 	peopleMax          = 100_000
 )
 
-// alterBlock sets or lifts a block. Setting one again adds principals, and keeps who has set it.
+// alterBlock sets or lifts a block.
 func (t *task) alterBlock(m *message.AlterBlock) *message.Results {
 	var p message.Problem
 	switch old := t.image().Block(m.Block.Name); {
 	case t.image().BlockOf(m.Client) != nil:
 		p = refuse(message.ClusterAuthorizationFailed, "%s is blocked.", m.Client.Principal)
 	case !m.Lift:
-		p = t.setBlock(m.Block, old, m.Client)
+		b := completeBlock(t.image(), m.Block)
+		p = admitBlock(t.image(), &b, m.Client)
+		if p.Code == message.OK {
+			t.apply(&message.BlockRecord{Block: b})
+		}
 	case old == nil:
 		p = refuse(message.ResourceNotFound, "There is no block with this name.")
 	default:
@@ -31,28 +36,34 @@ func (t *task) alterBlock(m *message.AlterBlock) *message.Results {
 	return &message.Results{Problems: []message.Problem{p}}
 }
 
-func (t *task) setBlock(b message.Block, old *message.Block, client message.Person) message.Problem {
+// completeBlock adds the principals that have a block's name. A block that exists keeps its
+// principals, and who has set it.
+func completeBlock(img *image.Image, b message.Block) message.Block {
 	principals := slices.Clone(b.Principals)
-	for p := range t.image().People() {
+	for p := range img.People() {
 		if b.Covers(p) {
 			principals = append(principals, p.Principal)
 		}
 	}
-	if old != nil {
+	if old := img.Block(b.Name); old != nil {
 		principals = append(principals, old.Principals...)
 		b = message.Block{Name: b.Name, Reason: cmp.Or(b.Reason, old.Reason), By: old.By, Millis: old.Millis}
 	}
 	slices.Sort(principals)
 	b.Principals = slices.Compact(principals)
-	switch p := checkBlock(&b); {
+	return b
+}
+
+// admitBlock returns why a client may not store a block.
+func admitBlock(img *image.Image, b *message.Block, client message.Person) message.Problem {
+	switch p := checkBlock(b); {
 	case p.Code != message.OK:
 		return p
 	case b.Covers(client):
 		return refuse(message.PolicyViolation, "%s", message.BlocksItself)
-	case old == nil && t.image().BlockCount() >= blocksMax:
+	case img.Block(b.Name) == nil && img.BlockCount() >= blocksMax:
 		return refuse(message.PolicyViolation, "There are %d blocks already, which is the limit.", blocksMax)
 	}
-	t.apply(&message.BlockRecord{Block: b})
 	return message.Problem{}
 }
 
@@ -78,23 +89,29 @@ func checkBlock(b *message.Block) message.Problem {
 	return message.Problem{}
 }
 
-// notePeople stores readable names, as far as there is room. A block that matches one of the names
+// peopleRecords stores readable names, as far as there is room. A block that matches one of them
 // gets the principal, so that it also holds for the person's other logins and after a rename.
-func (t *task) notePeople(m *message.NotePeople) *message.Results {
+func peopleRecords(img *image.Image, m *message.NotePeople) (records []message.MetadataRecord) {
+	room := peopleMax - img.PersonCount()
+	grown := map[string]*message.Block{}
 	for _, p := range m.People {
-		stored := t.image().Person(p.Principal).Names
-		if !slices.Equal(stored, p.Names) && (len(stored) > 0 || t.image().PersonCount() < peopleMax) {
-			t.apply(&message.PersonRecord{Person: p})
+		stored := img.Person(p.Principal).Names
+		if len(stored) == 0 {
+			room--
 		}
-		b := t.image().BlockOf(p)
+		if !slices.Equal(stored, p.Names) && (len(stored) > 0 || room >= 0) {
+			records = append(records, &message.PersonRecord{Person: p})
+		}
+		b := img.BlockOf(p)
 		if b == nil || b.Covers(message.Person{Principal: p.Principal}) {
 			continue
 		}
-		next := *b
-		next.Principals = append(slices.Clip(b.Principals), p.Principal)
+		next := *cmp.Or(grown[b.Name], b)
+		next.Principals = append(slices.Clip(next.Principals), p.Principal)
 		if checkBlock(&next).Code == message.OK {
-			t.apply(&message.BlockRecord{Block: next})
+			grown[b.Name] = &next
+			records = append(records, &message.BlockRecord{Block: next})
 		}
 	}
-	return &message.Results{Problems: make([]message.Problem, 1)}
+	return records
 }

@@ -31,7 +31,6 @@ var requests = table(
 	decide((*task).electLeaders),
 	decide((*task).finishRestore),
 	decide((*task).heartbeat),
-	decide((*task).notePeople),
 	decide((*task).reassignPartitions),
 	decide((*task).recordElectionBase),
 	decide((*task).setMirror),
@@ -39,6 +38,7 @@ var requests = table(
 	decide((*task).updateFeatures),
 	decide(undeleteTopic),
 	derive(accountRecords),
+	derive(peopleRecords),
 	derive(queueRecords),
 )
 
