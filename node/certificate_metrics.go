@@ -8,7 +8,7 @@ import (
 )
 
 // certificateCollector collects what the doctor gets about certificates.
-type certificateCollector struct{ node *Node }
+type certificateCollector struct{ config *Config }
 
 var (
 	certificateLabels       = []string{"source", "role", "sha256"}
@@ -30,7 +30,7 @@ func (c certificateCollector) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(value), labels...)
 	}
 	seen := map[[3]string]bool{} // several keys can share an intermediate certificate
-	for _, one := range c.node.config.certificates() {
+	for _, one := range c.config.certificates() {
 		labels := [...]string{one.Port, renewal.Presented, one.Fingerprint}
 		if one.Authority {
 			labels[1] = renewal.Trusted
@@ -43,7 +43,7 @@ func (c certificateCollector) Collect(to chan<- prometheus.Metric) {
 	}
 	counts := map[vitals.CertificateProblemKind]int64{vitals.UnusableFiles: 0, vitals.RefusedByNode: 0,
 		vitals.RefusedClients: 0}
-	for _, problem := range c.node.certificateProblems() {
+	for _, problem := range c.config.certificateProblems() {
 		counts[problem.Kind]++
 	}
 	for kind, count := range counts {

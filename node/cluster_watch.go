@@ -144,11 +144,12 @@ func (w *watchedMesh) logMissingMajority(img *image.Image, now time.Time) {
 		return
 	}
 	w.nextMajorityCheck = now.Add(majorityGrace)
+	refusal := w.node.config.Cluster.TLS.describeRefusal()
 	switch missing := w.node.missingMajority(); {
 	case missing == "":
 		return
-	case w.node.describePeerRefusal() != "":
-		w.node.log.Warn("this node cannot join the others for a certificate", "err", w.node.describePeerRefusal())
+	case refusal != "":
+		w.node.log.Warn("this node cannot join the others for a certificate", "err", refusal)
 	case now.Before(w.awaitsNameUntil):
 		w.node.log.Info("waiting for the other nodes: if this node's address has changed, DNS may give them the old one for 30 s",
 			"name", w.address, "err", missing)

@@ -161,7 +161,8 @@ func (t *listenerTLS) renew(now time.Time) (changed bool, err error) {
 	}
 	t.own = own
 	t.trusted = trusted
-	t.current = t.options.Clone() // without the keys of session tickets, so no earlier session is resumed
+	// The copy has no keys of session tickets, so no earlier session is resumed.
+	t.current = t.options.Clone()
 	t.current.Certificates = own.keys
 	t.current.ClientCAs = trusted.pool
 	return true, t.problem

@@ -110,13 +110,13 @@ func (p *peerTrials) problems() (all []vitals.CertificateProblem) {
 	return all
 }
 
-// describePeerRefusal returns why this node's certificate keeps it from its cluster, with the
+// describeRefusal returns why this node's certificate keeps it from its cluster, with the
 // remedy; empty if it does not.
-func (n *Node) describePeerRefusal() string {
-	if n.config.Cluster.TLS == nil {
+func (c *Credentials) describeRefusal() string {
+	if c == nil {
 		return ""
 	}
-	if all := n.config.Cluster.TLS.trials.problems(); len(all) > 0 {
+	if all := c.trials.problems(); len(all) > 0 {
 		return all[0].Cause + ": " + peerCertificateRemedy
 	}
 	return ""

@@ -91,7 +91,7 @@ func (n *Node) startReadiness() http.Readiness {
 	if reason := n.floorReason.Load(); reason != nil && *reason != "" {
 		return http.Readiness{Unready: "waiting: " + *reason}
 	}
-	if refusal := n.describePeerRefusal(); refusal != "" {
+	if refusal := n.config.Cluster.TLS.describeRefusal(); refusal != "" {
 		return http.Readiness{Unready: "starting: " + refusal}
 	}
 	if missing := n.missingMajority(); missing != "" {

@@ -435,7 +435,7 @@ func (n *Node) collectors() []prometheus.Collector {
 	return []prometheus.Collector{n.counters, http.ClusterCollector{Node: n.config.ID, Views: n.stage},
 		expiredCollector{n}, logCollector{n.output},
 		diskCollector{n.config.ID, n.stage}, meshCollector{n.mesh}, natsCollector{n.nats}, healthCollector{n},
-		certificateCollector{n},
+		certificateCollector{n.config},
 		spaceCollector{n}, linkCollector{n}, http.RackCollector{Traffic: n.rackTraffic},
 		registryCollector{n}, storeCollector{n}, &n.schemaRefusals, n.clientMetrics}
 }
@@ -509,7 +509,7 @@ func (n *Node) awaitReady() error {
 			s, ok := answer.(*message.Serving)
 			if !ok {
 				return fmt.Errorf("the broker was not ready within %s: %s", readyTimeout,
-					cmp.Or(n.describePeerRefusal(), "its log lines say what it is waiting for"))
+					cmp.Or(n.config.Cluster.TLS.describeRefusal(), "its log lines say what it is waiting for"))
 			}
 			if s.Code != message.AwaitsFloor {
 				return problemError(s.Problem)

@@ -179,7 +179,8 @@ func TestClientsAreBlamedOnlyOnARecentChange(t *testing.T) {
 	if r.filesChanged(now, true); !isReportedAfter(0) || isReportedAfter(2*refusalMemory) {
 		t.Error("a failure after a new CA must count while it is recent")
 	}
-	if now = now.Add(2 * refusalsAfterChange); isReportedAfter(0) {
+	now = now.Add(2 * refusalsAfterChange)
+	if isReportedAfter(0) {
 		t.Error("a failure counts long after the change")
 	}
 }

@@ -74,7 +74,7 @@ func (r *reporter) report(visible kafka.Visible) *vitals.Report {
 		Disk: r.disk(visible), Certificates: n.config.certificates(), Process: readProcess()}
 	report.HidesTopics = report.HasAuthorizer && r.hidesTopics(visible)
 	report.Process.Connections = n.counters.OpenConnections()
-	report.CertificateProblems = n.certificateProblems()
+	report.CertificateProblems = n.config.certificateProblems()
 	report.Probations = n.probations()
 	r.history.AddRecent(report)
 	if n.rackTraffic() != nil {

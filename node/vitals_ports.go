@@ -80,21 +80,21 @@ func (c *Credentials) certificates() []vitals.Certificate {
 }
 
 // certificateProblems returns why a start or a new connection would fail.
-func (n *Node) certificateProblems() (all []vitals.CertificateProblem) {
+func (c *Config) certificateProblems() (all []vitals.CertificateProblem) {
 	add := func(kind vitals.CertificateProblemKind, port, cause string) {
 		if cause != "" {
 			all = append(all, vitals.CertificateProblem{Kind: kind, Port: port, Cause: cause})
 		}
 	}
-	for _, l := range n.config.openListeners() {
+	for _, l := range c.openListeners() {
 		if l.tls != nil && l.tls.listener == l.Name {
 			add(vitals.UnusableFiles, l.Name, describeGuarded(&l.tls.mu, &l.tls.problem))
 			add(vitals.RefusedClients, l.Name, l.tls.refusals.describe(time.Now()))
 		}
 	}
-	if c := n.config.Cluster.TLS; c != nil {
-		add(vitals.UnusableFiles, clusterPortName, describeGuarded(&c.mu, &c.problem))
-		all = append(all, c.trials.problems()...)
+	if own := c.Cluster.TLS; own != nil {
+		add(vitals.UnusableFiles, clusterPortName, describeGuarded(&own.mu, &own.problem))
+		all = append(all, own.trials.problems()...)
 	}
 	return all
 }

@@ -152,7 +152,7 @@ func TestExamplesAreComplete(t *testing.T) {
 const module = "github.com/troupe-broker/troupe/"
 
 // clientSide matches the folders that a program with this package may have to compile.
-var clientSide = regexp.MustCompile(`^(sdk|internal/(client|format|memory|protocol))`)
+var clientSide = regexp.MustCompile(`^(sdk|internal/(client|format|memory|protocol|renewal))`)
 
 // TestNoBroker checks that programs with this package do not compile the broker, and that their
 // go.sum does not get its dependencies because of a test.

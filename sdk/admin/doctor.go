@@ -55,7 +55,7 @@ func (f *clusterFacts) diagnose() Diagnosis {
 	}
 	checks = append(checks, f.checkDisks, f.checkDamage, f.checkCertificates, f.checkClocks, f.checkPorts, f.checkUploads,
 		f.checkCopies, f.checkStoreAgreement, f.checkObjects, f.checkRestores, f.checkBackupAge, f.checkClientState,
-		f.checkMemory, f.checkRefusedCertificates)
+		f.checkMemory, func() []Finding { return checkRefusedCertificates(f.reports()) })
 	findings := foldClientFindings(f.withoutRestoredCommits(f.weighHolds()))
 	for _, check := range checks {
 		findings = append(findings, check()...)

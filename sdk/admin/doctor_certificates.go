@@ -21,10 +21,10 @@ var certificateProblemTexts = []struct {
 }
 
 // checkRefusedCertificates finds what open connections hide until the next restart.
-func (f *clusterFacts) checkRefusedCertificates() (findings []Finding) {
+func checkRefusedCertificates(reports []*NodeVitals) (findings []Finding) {
 	for _, texts := range certificateProblemTexts {
 		found := Finding{Kind: FindingCertificateRefused, Severity: SeverityWarning, Remedy: texts.remedy}
-		for _, v := range f.reports() {
+		for _, v := range reports {
 			for _, p := range v.CertificateProblems {
 				if p.Kind == texts.kind {
 					found.Nodes = append(found.Nodes, v.ID)

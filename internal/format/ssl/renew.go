@@ -39,7 +39,8 @@ func (p settings) watch(names []string) (*tls.Config, error) {
 	files.Read = func() (contents [][]byte, err error) {
 		contents = make([][]byte, len(names))
 		for i, name := range names {
-			if contents[i], err = p.content(name); err != nil {
+			contents[i], err = p.content(name)
+			if err != nil {
 				return nil, fmt.Errorf("%s: %w", name, err)
 			}
 		}
