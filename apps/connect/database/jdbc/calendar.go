@@ -28,7 +28,7 @@ func CalendarSetting() connect.Setting {
 		Doc: "With LEGACY, dates before October 1582 are Julian, as in java.sql."}
 }
 
-// JulianLoss lacks its table and column. Java's classes count in the legacy calendar, and most other
+// JulianLoss lacks its table and column. Java's classes have the legacy calendar, and most other
 // programs do not, so only the user knows which the other end of a topic has.
 var JulianLoss = connect.Loss{Cause: "a date before October 1582 moves by days unless both ends have one calendar",
 	Remedy:  "set date.calendar.system=PROLEPTIC_GREGORIAN unless the other end is Java's JDBC connector",
