@@ -84,7 +84,8 @@ func (l *ConsoleLogin) DialNATS(remote netip.AddrPort) (net.Conn, error) {
 	if err := l.checkPort(l.node.config.otherPorts.nats, remote); err != nil {
 		return nil, err
 	}
-	if img := l.node.currentImage(); img == nil || l.proven.Groups.AreNeeded(img) { // it would lose their denies
+	// The connection would lose the denies of the groups.
+	if img := l.node.currentImage(); img == nil || l.proven.Groups.AreNeeded(img) {
 		return nil, &ClosedPortError{"a login without groups, since NATS clients have none"}
 	}
 	return l.node.nats.DialDirect(l.Principal, remote), nil

@@ -73,23 +73,27 @@ func (c *Config) readOAuth(l setting.Layers, one *Listener, module loginModule, 
 // readUnverifiedClaims reads whether tokens may have any issuer or audience while none is expected,
 // and notes the consequence.
 func (c *Config) readUnverifiedClaims(o *auth.OAuth, get func(name string) (value, as string)) {
-	allowsAny := func(name, ifAny, otherwise string) bool {
-		expected, expectedAs := get("sasl.oauthbearer.expected." + name)
-		value, as := get("sasl.oauthbearer.allow.unverified." + name)
-		isAllowed := strings.EqualFold(value, "true")
-		switch {
-		case expected != "":
-		case isAllowed:
-			c.note("%s is true, so %s can log in: set %s", as, ifAny, expectedAs)
-		default:
-			c.note("%s is not set, so %s are refused", expectedAs, otherwise)
-		}
-		return isAllowed
+	_, issuerAs := get("sasl.oauthbearer.expected.issuer")
+	anyIssuer, anyIssuerAs := get("sasl.oauthbearer.allow.unverified.issuer")
+	o.AnyIssuer = strings.EqualFold(anyIssuer, "true")
+	switch {
+	case o.Issuer != "":
+	case o.AnyIssuer:
+		c.note("%s is true, so other tenants with the same signing keys can log in: set %s", anyIssuerAs, issuerAs)
+	default:
+		c.note("%s is not set, so tokens whose issuer (iss) is no parent of the keys' URL are refused", issuerAs)
 	}
-	o.AnyIssuer = allowsAny("issuer", "other tenants with the same signing keys",
-		"tokens whose issuer (iss) is no parent of the keys' URL")
-	o.AnyAudience = allowsAny("audience", "tokens that were issued for other services",
-		"tokens with another audience (aud) than kafka")
+	audience, audienceAs := get("sasl.oauthbearer.expected.audience")
+	anyAudience, anyAudienceAs := get("sasl.oauthbearer.allow.unverified.audience")
+	o.AnyAudience = strings.EqualFold(anyAudience, "true")
+	switch {
+	case audience != "":
+	case o.AnyAudience:
+		c.note("%s is true, so tokens that were issued for other services can log in: set %s",
+			anyAudienceAs, audienceAs)
+	default:
+		c.note("%s is not set, so tokens with another audience (aud) than kafka are refused", audienceAs)
+	}
 }
 
 // unsignedOAuth returns the mechanism with the options of Kafka's validator for unsigned tokens.
