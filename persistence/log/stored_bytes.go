@@ -1,5 +1,9 @@
 package log
 
+import "github.com/troupe-broker/troupe/persistence/logview"
+
+var _ logview.SizedView = (*view)(nil)
+
 // BytesFrom returns the size of the batches from the one that holds an offset. It reads only if the
 // offset is inside a segment, and counts that whole segment if the read fails.
 func (v *view) BytesFrom(offset int64) int64 {

@@ -207,7 +207,7 @@ func (t *task) scope(r message.Resource) (setting.Scope, message.Problem) {
 		}
 		return setting.OfTopic, refuseWhileRestoring(t.image().Topic(r.Name))
 	case message.ResourceBroker:
-		return setting.OfBroker, t.checkBrokerName(r.Name)
+		return setting.OfBroker, checkBrokerName(t, r.Name)
 	case message.ResourceGroup:
 		return setting.OfGroup, message.Problem{}
 	case message.ResourceClientMetrics:
@@ -222,7 +222,7 @@ var kindNames = map[message.ResourceKind]string{
 	message.ResourceClientMetrics: "client metrics",
 }
 
-func (t *task) checkBrokerName(name string) message.Problem {
+func checkBrokerName(t *task, name string) message.Problem {
 	if name == "" {
 		return message.Problem{}
 	}

@@ -91,7 +91,7 @@ func (t *task) createTopic(n *message.NewTopic, r *message.TopicCreated, room *i
 // checkNewSettings checks the overrides of a new topic that has at least so many partitions, alone
 // and together.
 func (t *task) checkNewSettings(topic string, configs []message.ConfigEntry, partitions int) message.Problem {
-	if p := t.checkNewConfigs(configs); p.Code != message.OK {
+	if p := checkNewConfigs(configs); p.Code != message.OK {
 		return p
 	}
 	own := overridesOf(configs)
@@ -123,7 +123,7 @@ func (t *task) checkTopicName(name string) message.Problem {
 }
 
 // checkNewConfigs checks a new topic's overrides.
-func (t *task) checkNewConfigs(configs []message.ConfigEntry) message.Problem {
+func checkNewConfigs(configs []message.ConfigEntry) message.Problem {
 	var null []string
 	for _, c := range configs {
 		if c.Value == nil {

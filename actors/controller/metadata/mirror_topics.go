@@ -119,7 +119,7 @@ func (t mirroredTopic) check() message.Problem {
 			return refuse(message.InvalidRequest, "No partition %d has the leader epoch %d and the end %d.", p.Index, p.LeaderEpoch, p.End)
 		}
 	}
-	return t.checkNewConfigs(t.Settings)
+	return checkNewConfigs(t.Settings)
 }
 
 // overridesWhileMirrored returns those of a copy. A stream becomes one with its promotion, since

@@ -118,7 +118,7 @@ var undeleteSettings = []string{"cleanup.policy", "retention.bytes", "retention.
 // settings returns the overrides with which the topic returns.
 func (u undeletion) settings(own image.Overrides) (image.Overrides, message.Problem) {
 	t, name := u.task, u.request.Name
-	if p := t.checkNewConfigs(u.request.Configs); p.Code != message.OK {
+	if p := checkNewConfigs(u.request.Configs); p.Code != message.OK {
 		return nil, p
 	}
 	next, p := u.renameBucket(own)
