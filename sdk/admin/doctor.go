@@ -49,9 +49,10 @@ func (f *clusterFacts) diagnose() Diagnosis {
 	} else {
 		checks = append(checks, f.checkPresence, f.checkQuorum, f.checkVersions, f.checkLeaders, f.checkISR, f.checkPlacement,
 			f.checkRacks, f.checkSettings, f.checkMoves, f.checkHotPartitions, f.checkPartitionSkew, f.checkMirrors)
-		checks = append(checks, f.checkStateTopics, f.checkExpiredOnArrival, f.checkGroupRules, f.checkBudgets)
+		checks = append(checks, f.checkStateTopics, f.checkExpiredOnArrival, f.checkGroupRules,
+			func() []Finding { return checkBudgets(f.budgets, f.flags) })
 		advice = slices.Concat(f.adviseOnUnsignedTokens(), f.adviseOnGroupRules(),
-			f.adviseOnCrossRackTraffic(), f.adviseOnThrottling())
+			adviseOnCrossRackTraffic(f.reports()), adviseOnThrottling(f.throttles, f.flags))
 	}
 	checks = append(checks, f.checkDisks, f.checkDamage, f.checkCertificates, f.checkClocks, f.checkPorts, f.checkUploads,
 		f.checkCopies, f.checkStoreAgreement, f.checkObjects, f.checkRestores, f.checkBackupAge, f.checkClientState,

@@ -36,9 +36,9 @@ func (c *Client) gatherBudgets(ctx context.Context) ([]protocol.BudgetUse, error
 
 // checkBudgets has one finding for all budgets that are full, and one for each limit that some are
 // close to.
-func (f *clusterFacts) checkBudgets() (findings []Finding) {
+func checkBudgets(budgets []protocol.BudgetUse, flags []string) (findings []Finding) {
 	var full, filling, crowded []string
-	for _, b := range f.budgets {
+	for _, b := range budgets {
 		bytes := fmt.Sprintf("%s has %s of %s.", b.Prefix, text.Bytes(b.UsedBytes), text.Bytes(b.Bytes))
 		switch {
 		case b.IsFull && b.UsedBytes < 0:
@@ -64,7 +64,7 @@ func (f *clusterFacts) checkBudgets() (findings []Finding) {
 		findings = append(findings, Finding{Kind: kind, Severity: severity, Summary: subject + " " + predicate + ".",
 			Evidence: firstLines(lines),
 			Remedy:   remedy + ", or raise the limit with 'troupe budget set'. This lists the use:",
-			Commands: []string{text.Command{Name: "troupe budget list"}.With(f.flags...).String()}})
+			Commands: []string{text.Command{Name: "troupe budget list"}.With(flags...).String()}})
 	}
 	add(FindingBudgetFull, SeverityCritical, full, "full, so new records are refused", "Delete records or topics")
 	add(FindingBudgetFilling, SeverityWarning, filling, "close to the limit of bytes, at which records are refused",

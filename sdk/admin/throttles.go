@@ -180,8 +180,8 @@ func (f *Finding) setRemedy(r Remedy) {
 
 // adviseOnThrottling names the clients that are held back now. A quota does so on purpose, so that
 // is no finding.
-func (f *clusterFacts) adviseOnThrottling() []Finding {
-	held := slices.DeleteFunc(slices.Clone(f.throttles), func(t Throttle) bool { return t.Share < heldBackShare })
+func adviseOnThrottling(all []Throttle, flags []string) []Finding {
+	held := slices.DeleteFunc(slices.Clone(all), func(t Throttle) bool { return t.Share < heldBackShare })
 	if len(held) == 0 {
 		return nil
 	}
@@ -191,6 +191,6 @@ func (f *clusterFacts) adviseOnThrottling() []Finding {
 		found.Evidence = append(found.Evidence, t.evidence())
 	}
 	found.Evidence = firstLines(found.Evidence)
-	found.setRemedy(held[0].raise(f.flags))
+	found.setRemedy(held[0].raise(flags))
 	return []Finding{found}
 }

@@ -61,9 +61,9 @@ func CrossRackTraffic(reports []NodeVitals) (sum vitals.RackTraffic) {
 const crossRackAdviceMin = 256 << 10
 
 // adviseOnCrossRackTraffic names the changes of clients that would each save more than half of it.
-func (f *clusterFacts) adviseOnCrossRackTraffic() (advice []Finding) {
+func adviseOnCrossRackTraffic(nodes []*NodeVitals) (advice []Finding) {
 	var reports []NodeVitals
-	for _, v := range f.reports() {
+	for _, v := range nodes {
 		reports = append(reports, *v)
 	}
 	t := CrossRackTraffic(reports)

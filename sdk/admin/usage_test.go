@@ -29,7 +29,7 @@ func TestAdviceNamesWhatSavesMostOfTheTrafficBetweenRacks(t *testing.T) {
 			v.Racks = c.each
 		}
 		got := ""
-		for _, found := range f.adviseOnCrossRackTraffic() {
+		for _, found := range adviseOnCrossRackTraffic(f.reports()) {
 			got += found.Summary
 		}
 		if !strings.HasPrefix(got, c.want) || (got == "") != (c.want == "") {
