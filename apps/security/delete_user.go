@@ -41,7 +41,8 @@ func DeleteUserAndRights(ctx context.Context, client *kgo.Client, name string) (
 	if err != nil {
 		return warning, err
 	}
-	if failure = cmp.Or(failure, revoke(ctx, client, onCluster, rules)); failure != nil {
+	failure = cmp.Or(failure, revoke(ctx, client, onCluster, rules))
+	if failure != nil {
 		warning += fmt.Sprintf(" Some of its ACLs remain (%v): remove them with 'troupe acl remove'.", failure)
 	}
 	return strings.TrimSpace(warning), nil

@@ -32,9 +32,10 @@ type rightsVersion struct {
 	client access.Client
 }
 
-func (v viewer) version() rightsVersion {
+// version returns a rightsVersion, or nil without access control.
+func (v viewer) version() any {
 	if v.policy == nil {
-		return rightsVersion{}
+		return nil
 	}
 	return rightsVersion{v.image.ACLVersion(), v.client}
 }

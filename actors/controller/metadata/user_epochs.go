@@ -38,7 +38,7 @@ func (t *task) applyCredential(r *message.SCRAMRecord) {
 // markDeleted keeps a deleted user's initial password from counting again. The controller does not
 // know which names the nodes have in their settings.
 func (t *task) markDeleted(user string) {
-	count, _ := strconv.Atoi(t.image().Config(message.ResourceUser, "")[message.UserDeleted]) // 0 at first
+	count, _ := strconv.Atoi(t.image().Config(message.ResourceUser, "")[message.UserDeleted])
 	isSuper := slices.Contains(setting.SuperUsers(t.layers().Text("super.users")), "User:"+user)
 	if !t.image().WasDeleted(user) && (count < deletedNamesMax || isSuper) {
 		t.apply(userRecord(user, message.UserDeleted, new("true")),

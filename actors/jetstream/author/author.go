@@ -68,7 +68,7 @@ func (c Checker) MayRun(img *image.Image, s Schedule) bool {
 	if s.Author == "" {
 		return true
 	}
-	// What cannot be parsed stands for a user without a name, address or groups.
+	// A malformed value stands for a user without a name, address or groups.
 	name, query, hasDetails := strings.Cut(s.Author, "?")
 	principal, _ := url.PathUnescape(name)
 	details, _ := url.ParseQuery(query)
