@@ -11,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/apps/security"
 	"github.com/troupe-broker/troupe/internal/format/text"
@@ -264,7 +263,7 @@ func (r *restoration) addQuotas(ctx context.Context, a additions) error {
 	for some := range slices.Chunk(a.quotas, itemsPerRequest) {
 		q := kmsg.NewPtrAlterClientQuotasRequest()
 		q.Entries = some
-		q.UnknownTags.Set(access.CopiedTag, nil)
+		q.UnknownTags.Set(security.CopiedTag, nil)
 		q.ValidateOnly = a.validateOnly
 		err := send(ctx, r, q, func(response *kmsg.AlterClientQuotasResponse) (err error) {
 			for _, one := range response.Entries {
@@ -289,7 +288,7 @@ func (r *restoration) addRules(ctx context.Context, a additions) error {
 	for _, some := range requests {
 		q := kmsg.NewPtrCreateACLsRequest()
 		q.Creations = some
-		q.UnknownTags.Set(access.CopiedTag, nil)
+		q.UnknownTags.Set(security.CopiedTag, nil)
 		err := send(ctx, r, q, func(response *kmsg.CreateACLsResponse) (err error) {
 			for _, one := range response.Results {
 				err = cmp.Or(err, refusalError(one.ErrorCode, one.ErrorMessage))

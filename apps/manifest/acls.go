@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/apps/security"
 )
 
@@ -74,7 +73,7 @@ func (r *reader) addACLs(at Place, t security.Target, permission string) {
 		}
 		r.rules[rule] = true
 		r.result.ACLs = append(r.result.ACLs, ACL{at, rule})
-		if err := access.AnyLogins.CheckACL(&rule); err != nil {
+		if err := security.CheckEffect(rule); err != nil {
 			r.notes.add(at, "this ACL has no effect: %v", err)
 		}
 	}

@@ -78,7 +78,7 @@ func onCreateACLs(c stage.Context, r *Request, q *kmsg.CreateACLsRequest) {
 		respond(c, nil, refused)
 		return
 	}
-	passed, s := screen(ask.ACLs, r.newRules(&q.UnknownTags).checkACL)
+	passed, s := screen(ask.ACLs, newRulesOf(r, &q.UnknownTags).checkACL)
 	s.ask(c, r, &message.CreateACLs{ACLs: passed}, respond)
 }
 

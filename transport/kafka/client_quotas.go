@@ -141,7 +141,7 @@ func onAlterClientQuotas(c stage.Context, r *Request, q *kmsg.AlterClientQuotasR
 		respond(c, nil, refusal(refused))
 		return
 	}
-	passed, s := screen(ask.Entries, r.newRules(&q.UnknownTags).checkQuota)
+	passed, s := screen(ask.Entries, newRulesOf(r, &q.UnknownTags).checkQuota)
 	s.ask(c, r, &message.AlterClientQuotas{Entries: passed, ValidateOnly: ask.ValidateOnly}, respond)
 }
 

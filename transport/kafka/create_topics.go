@@ -21,7 +21,7 @@ func onCreateTopics(c stage.Context, r *Request, q *kmsg.CreateTopicsRequest) {
 	for _, t := range q.Topics {
 		if refused := r.checkCreateTopic(c, t.Topic); refused != message.OK {
 			if forbidden == "" {
-				forbidden = r.creationRefusal()
+				forbidden = creationRefusal(r)
 			}
 			p := message.Problem{Code: refused, Message: forbidden}
 			resp.Topics = append(resp.Topics, createTopicResponse(r, message.TopicCreated{Name: t.Topic, Problem: p}))

@@ -57,7 +57,7 @@ func onCreateDelegationToken(c stage.Context, r *Request, q *kmsg.CreateDelegati
 		}
 	}
 	if code == message.OK {
-		code = r.checkKeepsGroups(&t)
+		code = checkKeepsGroups(r, &t)
 	}
 	for _, p := range q.Renewers {
 		if p.PrincipalType != userType && code == message.OK {

@@ -25,8 +25,8 @@ type newRules struct {
 	isLenient bool
 }
 
-// newRules takes the tagged fields of the request.
-func (r *Request) newRules(tags *kmsg.Tags) newRules {
+// newRulesOf takes the tagged fields of the request.
+func newRulesOf(r *Request, tags *kmsg.Tags) newRules {
 	opts := r.conn.opts
 	_, isCopy := protocol.Field(tags, access.CopiedTag)
 	isMirror := opts.direct != nil && opts.direct.IsNode

@@ -63,7 +63,7 @@ func (q rulesQuery) check(c stage.Context, query *access.Query) {
 		return
 	}
 	var reply access.Reply
-	rules := q.newRules(&kmsg.Tags{})
+	rules := newRulesOf(q.Request, &kmsg.Tags{})
 	for i := range query.Check {
 		p := rules.checkACL(&query.Check[i])
 		reply.Verdicts = append(reply.Verdicts, access.Verdict{Allowed: p.Code == message.OK, Reason: p.Message})
@@ -73,7 +73,7 @@ func (q rulesQuery) check(c stage.Context, query *access.Query) {
 
 // creationRefusal returns Kafka's message for a topic that the client may not create, and the
 // prefixes that it may use. It reads all ACLs, so a request calls it once.
-func (r *Request) creationRefusal() string {
+func creationRefusal(r *Request) string {
 	const refused = "Authorization failed."
 	prefixes := r.conn.opts.policy.CreatablePrefixes(r.Image, r.conn.currentAccess(r.Image).client)
 	if len(prefixes) == 0 {

@@ -138,7 +138,7 @@ func onAlterUserSCRAM(c stage.Context, r *Request, q *kmsg.AlterUserSCRAMCredent
 		}
 	}
 	passed := *ask
-	upsertions, s := screen(ask.Upsertions, r.newRules(&q.UnknownTags).checkUser)
+	upsertions, s := screen(ask.Upsertions, newRulesOf(r, &q.UnknownTags).checkUser)
 	passed.Upsertions = upsertions
 	append(make(screened, len(ask.Deletions)), s...).ask(c, r, &passed, respond)
 }

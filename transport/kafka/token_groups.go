@@ -24,7 +24,7 @@ func (k *connection) withholdFromExpired(c stage.Context, r *Request) {
 
 // checkKeepsGroups refuses a delegation token by which the client would be itself without its
 // groups, and so without their denies.
-func (r *Request) checkKeepsGroups(t *message.DelegationToken) message.Code {
+func checkKeepsGroups(r *Request, t *message.DelegationToken) message.Code {
 	k := r.conn
 	policy := k.opts.policy
 	isExempt := t.Owner != k.principal || policy == nil || policy.IsSuperUser(k.principal)

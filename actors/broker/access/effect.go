@@ -81,7 +81,7 @@ func (l Logins) checkUser(name string) error {
 		return fmt.Errorf("no user has the name %q: leave out User: before the name", name)
 	case name != strings.TrimSpace(name):
 		return fmt.Errorf("the user %q begins or ends with a blank: leave it out", name)
-	case strings.Count(name, "*") > strings.Count(name, "*."): // a certificate can be for *.example.com
+	case strings.Count(name, "*") > strings.Count(name, "*."): // but CN=*.example.com is a name
 		return fmt.Errorf("the name of a user has no wildcards, and no user is called %q: name each user", name)
 	case isList(name):
 		return fmt.Errorf("no user has the name %q: add a rule for each user", name)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/apps/manifest"
 	"github.com/troupe-broker/troupe/apps/security"
@@ -92,7 +91,7 @@ func (p *planner) planPassword(u manifest.User, has []string, password Password)
 		err = cmp.Or(err, security.CheckNewPassword(password.Value))
 	}
 	if len(has) == 0 {
-		err = cmp.Or(err, access.CheckNewUser(u.Name))
+		err = cmp.Or(err, security.CheckNewUser(u.Name))
 	}
 	if err != nil {
 		p.Refuse(u.Place, "user %s: %v", u.Name, err)
