@@ -49,10 +49,10 @@ func askController[R any](c stage.Context, r *Request, ask any, d time.Duration,
 		return
 	}
 	if r.conn.opts.Audit != nil {
-		r.auditControllerRequest(ask)
+		auditControllerRequest(r, ask)
 	}
 	r.Ask(c, message.ControllerAt(r.Node()), ask, d, func(c stage.Context, answer any) {
-		r.auditControllerAnswer(answer)
+		auditControllerAnswer(r, answer)
 		if got, ok := answer.(*R); ok {
 			then(c, got, message.Problem{})
 			return

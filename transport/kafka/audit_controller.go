@@ -19,7 +19,7 @@ import (
 
 // auditControllerRequest adds a change for each item of a request to the controller, in the order
 // of the results in its answer.
-func (r *Request) auditControllerRequest(ask any) {
+func auditControllerRequest(r *Request, ask any) {
 	switch m := ask.(type) {
 	case *message.CreateTopics:
 		auditEach(m.Topics, m.ValidateOnly, r.auditNewTopic)
@@ -30,11 +30,11 @@ func (r *Request) auditControllerRequest(ask any) {
 	case *message.FinishRestore:
 		auditEach(m.Topics, false, func(t message.RestoredTopic) { r.auditCluster("open the restored topic %s", t.Name) })
 	case *message.SetMirror:
-		r.auditMirror(m)
+		auditMirror(r, m)
 	case *message.AlterMirrorTopics:
-		r.auditMirrorTopics(m)
+		auditMirrorTopics(r, m)
 	case *message.DeleteTopics:
-		auditEach(m.Topics, false, func(ref message.TopicRef) { r.auditTopicDeletion(ref, m.Purge) })
+		auditEach(m.Topics, false, func(ref message.TopicRef) { auditTopicDeletion(r, ref, m.Purge) })
 	case *message.UndeleteTopic:
 		if !m.ValidateOnly {
 			r.auditTopic(kmsg.ACLOperationCreate, m.Name, "undelete the topic "+m.ID.String())
@@ -44,23 +44,23 @@ func (r *Request) auditControllerRequest(ask any) {
 			r.auditTopic(kmsg.ACLOperationAlter, t.Name, fmt.Sprintf("raise the partitions to %d", t.Count))
 		})
 	case *message.AlterConfigs:
-		auditEach(m.Resources, m.ValidateOnly, func(a message.AlterResource) { r.auditSettings(a, m.Replace) })
+		auditEach(m.Resources, m.ValidateOnly, func(a message.AlterResource) { auditSettings(r, a, m.Replace) })
 	case *message.CreateACLs:
 		auditEach(m.ACLs, false, func(a message.ACL) { r.auditCluster("add the rule %s", access.Text(&a)) })
 	case *message.DeleteACLs:
 		auditEach(m.Filters, false, r.auditACLFilter)
 	case *message.AlterSCRAMCredentials:
-		r.auditCredentials(m)
+		auditCredentials(r, m)
 	case *message.AlterBlock:
 		auditBlock(r, m)
 	case *message.AlterDelegationToken:
-		r.auditToken(m)
+		auditToken(r, m)
 	case *message.AlterClientQuotas:
 		auditEach(m.Entries, m.ValidateOnly, r.auditQuota)
 	case *message.ElectLeaders:
 		r.auditCluster("elect leaders, unclean=%t", m.Unclean)
 	case *message.ReassignPartitions:
-		auditEach(m.Partitions, false, func(a message.Reassignment) { r.auditReassignment(a, m.Placement) })
+		auditEach(m.Partitions, false, func(a message.Reassignment) { auditReassignment(r, a, m.Placement) })
 	case *message.UpdateFeatures:
 		auditEach(m.Updates, m.ValidateOnly, func(u message.FeatureUpdate) { r.auditCluster("set the feature %s to %d", u.Name, u.Level) })
 	case *message.UnregisterBroker:
@@ -75,7 +75,7 @@ func auditEach[T any](items []T, validateOnly bool, audit func(T)) {
 }
 
 // auditControllerAnswer writes the changes that an answer confirms.
-func (r *Request) auditControllerAnswer(answer any) {
+func auditControllerAnswer(r *Request, answer any) {
 	if len(r.changes) == 0 {
 		return
 	}
@@ -102,10 +102,10 @@ func (r *Request) auditControllerAnswer(answer any) {
 		result(0, m.Problem)
 	case *message.ACLsDeleted:
 		for i, d := range m.Results {
-			result(i, r.auditDeletedACLs(d))
+			result(i, auditDeletedACLs(r, d))
 		}
 	case *message.LeadersElected:
-		r.auditElections(m.Results)
+		auditElections(r, m.Results)
 	default:
 		answered = false
 	}
@@ -131,7 +131,7 @@ func (r *Request) auditNewTopic(t message.NewTopic) {
 	r.auditTopic(kmsg.ACLOperationCreate, t.Name, text)
 }
 
-func (r *Request) auditTopicDeletion(ref message.TopicRef, purge message.Purge) {
+func auditTopicDeletion(r *Request, ref message.TopicRef, purge message.Purge) {
 	text := "delete the topic"
 	if purge != message.NoPurge {
 		text = "purge the topic"
@@ -142,7 +142,7 @@ func (r *Request) auditTopicDeletion(ref message.TopicRef, purge message.Purge) 
 	r.auditTopic(kmsg.ACLOperationDelete, cmp.Or(ref.Name, ref.ID.String()), text)
 }
 
-func (r *Request) auditSettings(a message.AlterResource, replace bool) {
+func auditSettings(r *Request, a message.AlterResource, replace bool) {
 	isAuthor := func(op message.ConfigOp) bool { return setting.IsAuthor(op.Name) }
 	text := settingsText(slices.DeleteFunc(slices.Clone(a.Ops), isAuthor))
 	if replace {
@@ -182,14 +182,14 @@ func (r *Request) auditACLFilter(f message.ACLFilter) {
 
 // auditDeletedACLs adds a change for each rule that a filter has removed. It returns the result of
 // the filter, which is no change of its own once its rules are known.
-func (r *Request) auditDeletedACLs(d message.DeletedACLs) message.Problem {
+func auditDeletedACLs(r *Request, d message.DeletedACLs) message.Problem {
 	for i := range d.ACLs {
 		r.auditCluster("remove the rule %s", access.Text(&d.ACLs[i]))
 	}
 	return message.Problem{Code: cmp.Or(d.Code, message.ResourceNotFound)}
 }
 
-func (r *Request) auditCredentials(m *message.AlterSCRAMCredentials) {
+func auditCredentials(r *Request, m *message.AlterSCRAMCredentials) {
 	names := map[message.SCRAMMechanism]string{message.SCRAMSHA256: "SCRAM-SHA-256", message.SCRAMSHA512: "SCRAM-SHA-512"}
 	for _, u := range m.Deletions {
 		r.auditCluster("delete the %s password of User:%s", names[u.Mechanism], u.User)
@@ -199,7 +199,7 @@ func (r *Request) auditCredentials(m *message.AlterSCRAMCredentials) {
 	}
 }
 
-func (r *Request) auditToken(m *message.AlterDelegationToken) {
+func auditToken(r *Request, m *message.AlterDelegationToken) {
 	text := fmt.Sprintf("the delegation token %s until %s", m.Token.ID, time.UnixMilli(m.Token.Expires).UTC().Format(time.RFC3339))
 	switch {
 	case m.Remove:
@@ -229,7 +229,7 @@ func (r *Request) auditQuota(e message.AlterQuotaEntry) {
 }
 
 // auditElections replaces the request for elections by those that were held.
-func (r *Request) auditElections(results []message.LeaderElected) {
+func auditElections(r *Request, results []message.LeaderElected) {
 	asked := r.changes[0].text
 	r.changes = nil
 	for _, e := range results {
@@ -238,7 +238,7 @@ func (r *Request) auditElections(results []message.LeaderElected) {
 	}
 }
 
-func (r *Request) auditReassignment(m message.Reassignment, change message.PlacementChange) {
+func auditReassignment(r *Request, m message.Reassignment, change message.PlacementChange) {
 	if change == message.ReleasePlacement {
 		r.auditCluster("release the placement of partition %d of %s", m.Index, m.Topic)
 		return

@@ -11,7 +11,7 @@ import (
 
 // auditMirror adds a change for the mirror, and one for each ACL that it adds or removes. All have
 // one result.
-func (r *Request) auditMirror(m *message.SetMirror) {
+func auditMirror(r *Request, m *message.SetMirror) {
 	if m.Remove {
 		r.auditCluster("delete the mirror %s, with its copies=%t", m.Mirror.Name, m.WithTopics)
 		return
@@ -52,7 +52,7 @@ var mirrorTopicChanges = map[message.MirrorTopicOp]string{
 }
 
 // auditMirrorTopics leaves out a request that only notes progress.
-func (r *Request) auditMirrorTopics(m *message.AlterMirrorTopics) {
+func auditMirrorTopics(r *Request, m *message.AlterMirrorTopics) {
 	isRoutine := !slices.ContainsFunc(m.Topics, func(t message.MirrorTopicChange) bool { return t.Op != message.MirrorComplete })
 	auditEach(m.Topics, isRoutine, func(t message.MirrorTopicChange) {
 		r.auditTopic(kmsg.ACLOperationAlter, t.Name, "mirror "+m.Mirror+": "+mirrorTopicChanges[t.Op])
