@@ -98,7 +98,7 @@ func TestATeamAtItsLimitOfBytesCanDoAllButWrite(t *testing.T) {
 	n.member("", "budget unset pay.", "ask an operator", "failed")
 	n.member("", "budget list", "pay.", "full")
 	expect(t, n.run("", "budget", "list", "--token-file", file(t, n.Token("bob", "search"))), "!pay.")
-	n.troupe("doctor --json", "budget-full", "failed")
+	n.troupe("doctor --json", `"budget-full"`, "failed")
 	if got := metric(t, `budget_full{prefix="pay."`, n.Broker); got != 1 {
 		t.Errorf("troupe_budget_full is %d", got)
 	}
@@ -113,7 +113,7 @@ func TestATeamAtItsLimitOfBytesCanDoAllButWrite(t *testing.T) {
 	// The records are a part of the only segment, which stays on the disk.
 	n.member("", "topic delete-records pay.in=-13")
 	awaitFull(t, n.root, false)
-	n.troupe("doctor --json", "budget-filling", "!budget-full", "failed")
+	n.troupe("doctor --json", `"budget-filling"`, `!"budget-full"`, "failed")
 	wait.NoError(t, patience, func() error { return store(t, team, "pay.in", "again") })
 }
 
