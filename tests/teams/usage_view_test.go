@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk/admin"
@@ -128,9 +129,16 @@ func TestANodeNamesWhomItThrottles(t *testing.T) {
 		wait.Equal(t, patience, int64(seconds), func() int64 { return metric(t, series, n.Broker) })
 	}
 
-	reports := n.NewClient(t, byToken(n.Token("bob")), kgo.ClientID("reports"), kgo.ConsumerGroup("reports"),
+	var first kadm.Offsets
+	first.AddOffset("logs", 0, 0, -1)
+	must(t, kadm.NewClient(n.root).CommitAllOffsets(t.Context(), "reports", first))
+	// The member never polls, so it fetches once. With a second fetch, franz-go would hold back all
+	// its requests to the node until the throttle ends, heartbeats included.
+	n.NewClient(t, byToken(n.Token("bob")), kgo.ClientID("reports"), kgo.ConsumerGroup("reports"),
 		kgo.ConsumeTopics("logs"), kgo.DisableAutoCommit())
-	must(t, reports.CommitRecords(t.Context(), reports.PollRecords(t.Context(), 1).Records()...))
+	wait.Until(t, patience, "the member is throttled", func() bool {
+		return strings.Contains(n.troupe("usage --throttled"), "for client ID reports")
+	})
 	n.troupe("explain group reports", "throttled by consumer_byte_rate 1 KiB/s for client ID reports",
 		"quota set --for-client reports --consume 2048", "!Add consumers", "!restart")
 	doctor := n.run("", "doctor", "--user", "root", "--password-file", file(t, password))
