@@ -87,6 +87,8 @@ type History struct {
 
 // New returns a history that begins now.
 func New(s Sources) *History {
+	// A closed log can have a tail that its file still lacks, so no closing may be missed.
+	s.ClosedLogs.Take()
 	h := &History{sources: s}
 	h.node.readings.add(reading[nodeTotals]{time.Now(), nodeTotals{cpu: s.CPU()}})
 	h.topics.began = time.Now()
