@@ -30,15 +30,15 @@ func (c certificateCollector) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(value), labels...)
 	}
 	seen := map[[3]string]bool{} // several keys can share an intermediate certificate
-	for _, one := range c.config.certificates() {
-		labels := [...]string{one.Port, renewal.Presented, one.Fingerprint}
-		if one.Authority {
+	for _, cert := range c.config.certificates() {
+		labels := [...]string{cert.Port, renewal.Presented, cert.Fingerprint}
+		if cert.Authority {
 			labels[1] = renewal.Trusted
 		}
 		if !seen[labels] {
 			seen[labels] = true
-			gauge(certificateExpiryDesc, one.NotAfter.Unix(), labels[:]...)
-			gauge(certificateLifetimeDesc, one.NotAfter.Unix()-one.NotBefore.Unix(), labels[:]...)
+			gauge(certificateExpiryDesc, cert.NotAfter.Unix(), labels[:]...)
+			gauge(certificateLifetimeDesc, cert.NotAfter.Unix()-cert.NotBefore.Unix(), labels[:]...)
 		}
 	}
 	counts := map[vitals.CertificateProblemKind]int64{vitals.UnusableFiles: 0, vitals.RefusedByNode: 0,

@@ -199,8 +199,8 @@ func (c *Credentials) verify(key *tls.Certificate, trusted *nodeAuthorities, now
 		return err
 	}
 	options := x509.VerifyOptions{Roots: trusted.ofServers, Intermediates: x509.NewCertPool(), CurrentTime: now}
-	for _, one := range renewal.Chains([]tls.Certificate{*key}) {
-		options.Intermediates.AddCert(one)
+	for _, cert := range renewal.Chains([]tls.Certificate{*key}) {
+		options.Intermediates.AddCert(cert)
 	}
 	_, err := key.Leaf.Verify(options)
 	if err == nil {

@@ -63,12 +63,12 @@ const ReachedHead = "PRINCIPAL NAME KNOWN-BY LOGINS CONNECTIONS"
 
 // Rows calls row for each principal.
 func (r BlockResult) Rows(row func(...any)) {
-	for _, one := range r.Reached {
+	for _, who := range r.Reached {
 		connections := 0
-		for _, n := range one.Logins {
+		for _, n := range who.Logins {
 			connections += n
 		}
-		row(one.Principal, cmp.Or(one.Name, "-"), joined(one.KnownBy), joined(slices.Sorted(maps.Keys(one.Logins))),
+		row(who.Principal, cmp.Or(who.Name, "-"), joined(who.KnownBy), joined(slices.Sorted(maps.Keys(who.Logins))),
 			connections)
 	}
 }

@@ -24,9 +24,9 @@ func TestOnlyAMembersOwnThrottleExplainsItsLag(t *testing.T) {
 		"its producer":   func(t *Throttle) { t.Quota.Setting = "producer_byte_rate" },
 		"a short delay":  func(t *Throttle) { t.Share = 0.05 },
 	} {
-		one := reportsThrottle()
-		change(&one)
-		if one.slowsReader(&Member{Client: "reports", Host: "/10.0.0.1"}, "orders") != (name == "") {
+		throttle := reportsThrottle()
+		change(&throttle)
+		if throttle.slowsReader(&Member{Client: "reports", Host: "/10.0.0.1"}, "orders") != (name == "") {
 			t.Errorf("%q is judged wrongly", name)
 		}
 	}

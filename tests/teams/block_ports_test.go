@@ -298,11 +298,11 @@ func startWithCertificates(t *testing.T) *certificateSite {
 	var settings []string
 	s.ports, settings = findOtherPorts(t)
 	s.Broker = broker.New(t, t.TempDir())
-	for _, one := range append(settings, "listener.security.protocol.map=PLAINTEXT:SSL", "ssl.client.auth=required",
+	for _, setting := range append(settings, "listener.security.protocol.map=PLAINTEXT:SSL", "ssl.client.auth=required",
 		"ssl.keystore.type=PEM", "ssl.truststore.type=PEM", "ssl.keystore.location="+s.files["node"],
 		"ssl.truststore.location="+s.trust, "http.security.protocol=SSL", "nats.security.protocol=SSL",
 		"offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0") {
-		s.Args = append(s.Args, "--set", one)
+		s.Args = append(s.Args, "--set", setting)
 	}
 	s.Start()
 	return s
@@ -333,7 +333,9 @@ func (s *certificateSite) entrances() []entrance {
 			return (&wire{s.t, tls.Client(connect(s.t, s.Addr), s.clients[user])}).isOpen
 		}},
 		{"NATS", kind, func(user string) session { return natsSession(s.t, s.ports.nats, s.clients[user], "") }},
-		{"WebSocket", kind, func(user string) session { return wsSession(s.t, s.ports.webSocket, s.clients[user], "") }},
+		{"WebSocket", kind, func(user string) session {
+			return wsSession(s.t, s.ports.webSocket, s.clients[user], "")
+		}},
 		{"the registry", kind, get("https://" + s.ports.registry + "/subjects")},
 		{"the metrics", kind, get("https://" + s.HTTP + "/metrics")},
 		{"the node's console", kind, get("https://" + s.HTTP + "/topics")},
@@ -433,7 +435,8 @@ func getter(client *http.Client, address string, prepare func(*http.Request)) se
 func formSession(console string) func(string) session {
 	return func(user string) session {
 		browser := newBrowser(nil)
-		if r, err := browser.PostForm(console+"/login", url.Values{"user": {user}, "password": {password}}); err == nil {
+		form := url.Values{"user": {user}, "password": {password}}
+		if r, err := browser.PostForm(console+"/login", form); err == nil {
 			r.Body.Close()
 		}
 		return getter(browser, console+"/topics", nil)

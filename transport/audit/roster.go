@@ -40,7 +40,7 @@ type rosterEntry struct {
 	names []string
 	// logins are by listener.
 	logins map[string]*listenerUse
-	// connections counts those of all listeners.
+	// connections is the sum over all listeners.
 	connections int
 }
 

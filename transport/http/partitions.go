@@ -144,13 +144,13 @@ func (g *Gatherers) Gather() ([]*dto.MetricFamily, error) {
 
 // GatherFor returns the values for a scraper.
 func (g *Gatherers) GatherFor(s Scraper) ([]*dto.MetricFamily, error) {
-	return g.gather(func(one prometheus.Gatherer) ([]*dto.MetricFamily, error) { return gatherFor(s, one) })
+	return g.gather(func(source prometheus.Gatherer) ([]*dto.MetricFamily, error) { return gatherFor(s, source) })
 }
 
 func (g *Gatherers) gather(
 	from func(prometheus.Gatherer) ([]*dto.MetricFamily, error)) (families []*dto.MetricFamily, err error) {
-	for _, one := range *g.all.Load() {
-		more, failed := from(one)
+	for _, source := range *g.all.Load() {
+		more, failed := from(source)
 		families, err = append(families, more...), errors.Join(err, failed)
 	}
 	slices.SortFunc(families, func(a, b *dto.MetricFamily) int { return cmp.Compare(a.GetName(), b.GetName()) })

@@ -90,7 +90,7 @@ type scrape struct {
 func (s *scrapers) record(who Scraper, now scrape) (seen int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.last, func(_ Scraper, one scrape) bool { return now.at.Sub(one.at) > scraperKeptFor })
+	maps.DeleteFunc(s.last, func(_ Scraper, last scrape) bool { return now.at.Sub(last.at) > scraperKeptFor })
 	before, isKnown := s.last[who]
 	if !isKnown && len(s.last) >= scrapersMax {
 		return math.MaxInt64

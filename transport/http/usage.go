@@ -163,11 +163,11 @@ func (u *Usage) gatherNames(flows map[string]*usage.Entry[usage.Flow],
 		users = append(users, user)
 	}
 	slices.Sort(users)
-	family, img, one := userInfoMetric.family(), u.image(), &dto.Gauge{Value: new(1.0)}
+	family, img, value := userInfoMetric.family(), u.image(), &dto.Gauge{Value: new(1.0)}
 	for _, user := range slices.Compact(users) {
 		if name := img.NameOf("User:" + user); name != "" {
 			labels := userInfoMetric.pairs(strings.ToValidUTF8(name, "?"), user)
-			family.Metric = append(family.Metric, &dto.Metric{Label: labels, Gauge: one})
+			family.Metric = append(family.Metric, &dto.Metric{Label: labels, Gauge: value})
 		}
 	}
 	return family

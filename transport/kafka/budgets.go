@@ -23,7 +23,7 @@ func refuseBudgetQuery(c stage.Context, q ownRequest, p message.Problem) {
 }
 
 // onListBudgets responds with the budgets and their use. A client that may not describe the cluster
-// gets those whose prefix it may describe as a topic, as an ACL for that prefix allows.
+// gets each budget whose prefix it may describe as a topic, as an ACL for that prefix allows.
 func onListBudgets(q ownRequest, c stage.Context, _ *protocol.BudgetQuery) {
 	respond := func(c stage.Context, answer any) {
 		var sums []message.BudgetSum
@@ -54,9 +54,9 @@ func (r *batchValidation) findTombstones(decompressedMax int64) {
 	}
 	records := record.OpenStream(r.batch, decompressedMax)
 	defer records.Close()
-	var one record.Entry
-	for records.Next(&one) {
-		if one.HasValue {
+	var entry record.Entry
+	for records.Next(&entry) {
+		if entry.HasValue {
 			return
 		}
 	}

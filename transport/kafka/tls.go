@@ -107,7 +107,7 @@ func (s *socket) shakeHands() (principal string, err error) {
 // cipher suite. Only the certificates are left to check then.
 func isAboutCertificate(conn *tls.Conn, err error) bool {
 	breaks := []error{io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, syscall.ECONNRESET, syscall.EPIPE}
-	hasBroken := isTimeout(err) || slices.ContainsFunc(breaks, func(one error) bool { return errors.Is(err, one) })
+	hasBroken := isTimeout(err) || slices.ContainsFunc(breaks, func(cause error) bool { return errors.Is(err, cause) })
 	return conn.ConnectionState().CipherSuite != 0 && !hasBroken
 }
 

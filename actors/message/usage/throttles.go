@@ -193,9 +193,9 @@ func (l *Throttles) Since(t time.Time) (all []Throttled) {
 	defer l.mu.Unlock()
 	for _, c := range l.clients {
 		if c.Until.After(t) {
-			one := *c
-			one.Topics = slices.Sorted(slices.Values(c.Topics))
-			all = append(all, one)
+			copied := *c
+			copied.Topics = slices.Sorted(slices.Values(c.Topics))
+			all = append(all, copied)
 		}
 	}
 	slices.SortFunc(all, func(a, b Throttled) int { return cmp.Compare(b.Total, a.Total) })

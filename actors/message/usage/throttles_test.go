@@ -19,10 +19,10 @@ func totalsOf(table *Table[Delays]) map[string]time.Duration {
 
 func TestOverlappingDelaysCountOnceAndTopicsShareThem(t *testing.T) {
 	l := &NewTraffic(10).Throttles
-	one := Throttle{Principal: "User:ann", ClientID: "c", Quota: Quota{Setting: "producer_byte_rate", User: "ann"},
+	throttle := Throttle{Principal: "User:ann", ClientID: "c", Quota: Quota{Setting: "producer_byte_rate", User: "ann"},
 		Delay: 6 * time.Second, Topics: map[string]int64{"a": 300, "b": 100}}
 	for _, after := range []time.Duration{0, 0, 2 * time.Second} {
-		l.Add(one, throttleStart.Add(after))
+		l.Add(throttle, throttleStart.Add(after))
 	}
 	for name, total := range totalsOf(l.Quotas) {
 		setting, user, client := ThrottleLabels(name)

@@ -18,7 +18,7 @@ type Limit struct {
 	Meaning string
 
 	setting string
-	// parse reads a value with a unit, and units are those that Format tries, the largest first.
+	// parse reads a value with a unit. Format tries the units in their order, the largest first.
 	parse func(typed string) (int64, bool)
 	units []unit
 }

@@ -28,7 +28,7 @@ func ReadableNames(token, user string) (names []string) {
 	return names
 }
 
-// ReadableNames returns those in the message with which the client has just logged in.
+// ReadableNames returns the names in the message with which the client has just logged in.
 func (a *Authenticator) ReadableNames(message []byte) []string {
 	if a.userMechanism != oauthBearer {
 		return nil

@@ -107,7 +107,8 @@ func (o *options) checkTables(l *listing, losses []connect.Loss) (errs []error) 
 func (d *database) checkColumns(ctx context.Context, l *listing) (errs []error) {
 	omitsTypes := d.Text("other.types.mode") == "debezium" && !d.Has("include.unknown.datatypes")
 	for _, t := range sorted(l.captured) {
-		mayLackColumn := omitsTypes && slices.ContainsFunc(t.attributes, func(a attribute) bool { return d.mayOmit(ctx, a) })
+		mayLackColumn := omitsTypes &&
+			slices.ContainsFunc(t.attributes, func(a attribute) bool { return d.mayOmit(ctx, a) })
 		if !mayLackColumn && len(d.nextExclusions(nil, t.names, t.catalogTable)) == 0 {
 			continue
 		}
