@@ -61,7 +61,7 @@ func (d *decoders) stream(c Codec, src []byte, most int64) (io.Reader, error) {
 	if d.acquired <= unaccountedBytes {
 		d.acquired = 0
 	}
-	decoderMemory.acquire(d.acquired)
+	acquire(decoderMemory, d.acquired)
 	d.open = true
 	d.source.Reset(src)
 	switch c {
@@ -82,7 +82,7 @@ func (d *decoders) stream(c Codec, src []byte, most int64) (io.Reader, error) {
 func memoryNeeded(c Codec, src []byte) int64 {
 	switch c {
 	case Snappy:
-		return largestBlock(src)
+		return snappyMemory(src)
 	case Lz4:
 		return 2 * lz4BlockSize(src)
 	case Zstd:
@@ -130,7 +130,9 @@ func (d *decoders) close() {
 	d.lz4.release()
 	d.snappy = snappyReader{}
 	d.source.Reset(nil)
-	decoderMemory.release(d.acquired)
+	if d.acquired > 0 {
+		decoderMemory.Release(d.acquired)
+	}
 }
 
 // gzipReader reads gzip as Java does: one member after another. It ignores trailing bytes that are

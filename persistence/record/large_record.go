@@ -3,6 +3,8 @@ package record
 import (
 	"fmt"
 	"math"
+
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 )
 
 // A caller of a Stream that needs whole records sets a limit for their size. For a larger record it
@@ -17,13 +19,13 @@ func (e *TooLong) Error() string { return fmt.Sprintf("a record of %d bytes is t
 
 // recordMemory is the memory for whole records. A caller that waits for it has no decoder, which
 // prevents a deadlock.
-var recordMemory = newMemoryBudget(64 << 20)
+var recordMemory = shares.NewBudget(64 << 20)
 
 // AcquireMemory waits until there is memory for a piece of so many bytes. It must not be called
 // while a Stream is open. A single caller always gets its memory, however much it is.
 func AcquireMemory(bytes int64) (release func()) {
-	recordMemory.acquire(bytes)
-	return func() { recordMemory.release(bytes) }
+	acquire(recordMemory, bytes)
+	return func() { recordMemory.Release(bytes) }
 }
 
 // NextRecord is Next with key, value and headers, which are valid until the next call. The error is

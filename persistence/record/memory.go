@@ -1,51 +1,26 @@
 package record
 
-import "sync"
+import "github.com/troupe-broker/troupe/internal/memory/shares"
 
-// memoryBudget limits the memory of all decoders in the process. A caller that needs more waits.
-// Those that have memory only compute and wait for nobody.
-type memoryBudget struct {
-	mu    sync.Mutex
-	freed sync.Cond
-	max   int64
-	used  int64
-}
-
-var decoderMemory = newMemoryBudget(64 << 20)
-
-func newMemoryBudget(max int64) *memoryBudget {
-	w := &memoryBudget{max: max}
-	w.freed.L = &w.mu
-	return w
-}
+// decoderMemory limits the memory of all decoders in the process. Its holders only compute, and
+// wait for nobody.
+var decoderMemory = shares.NewBudget(64 << 20)
 
 // LimitMemory limits the memory in bytes that decompression may use at a time in this process, and
-// also that for whole records (see AcquireMemory). One batch can always be read, whatever its codec
-// needs.
+// also that for whole records (see AcquireMemory). One stored batch can always be read, whatever
+// its codec needs.
 func LimitMemory(bytes int64) {
-	decoderMemory.setLimit(bytes)
-	recordMemory.setLimit(bytes)
+	decoderMemory.Resize(bytes)
+	recordMemory.Resize(bytes)
 }
 
-func (w *memoryBudget) setLimit(bytes int64) {
-	w.mu.Lock()
-	w.max = bytes
-	w.freed.Broadcast()
-	w.mu.Unlock()
-}
-
-func (w *memoryBudget) acquire(bytes int64) {
-	w.mu.Lock()
-	for w.used > 0 && w.used+bytes > w.max {
-		w.freed.Wait()
+// acquire waits for its turn at a budget. A caller that needs nothing may be an actor, and never
+// waits.
+func acquire(b *shares.Budget, bytes int64) {
+	if bytes == 0 || b.TryAcquire(bytes) {
+		return
 	}
-	w.used += bytes
-	w.mu.Unlock()
-}
-
-func (w *memoryBudget) release(bytes int64) {
-	w.mu.Lock()
-	w.used -= bytes
-	w.freed.Broadcast()
-	w.mu.Unlock()
+	granted := make(chan struct{})
+	b.Await(bytes, func() { close(granted) })
+	<-granted
 }

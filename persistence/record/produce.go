@@ -21,6 +21,7 @@ type RecordError struct {
 // Kafka's error codes for invalid batches.
 const (
 	corruptMessage   = 2
+	messageTooLarge  = 10
 	invalidTimestamp = 32
 	unsupportedCodec = 76
 	invalidRecord    = 87
@@ -121,6 +122,9 @@ type Validator struct {
 // Validate reads every record of a batch that has passed CheckProduced, and lists the invalid ones.
 // One invalid record refuses the whole batch. It allocates only for errors.
 func (d *Validator) Validate(b Batch) (Contents, *ProduceError) {
+	if refusal := checkDecoderMemory(b); refusal != nil {
+		return Contents{}, refusal
+	}
 	c, err := d.inspect(b)
 	if err != nil {
 		refusal := newProduceError(invalidRecord, "%v", err)
@@ -131,6 +135,22 @@ func (d *Validator) Validate(b Batch) (Contents, *ProduceError) {
 		return c, d.findInvalid(b)
 	}
 	return c, nil
+}
+
+// checkDecoderMemory refuses a snappy batch that this process could not read without risking its
+// life. One decoder may exceed the share of all, up to half of a node's limit.
+func checkDecoderMemory(b Batch) *ProduceError {
+	const expansionMax = 32 // see decodedSize
+	most := 4 * decoderMemory.BytesMax()
+	if b.Attributes().Codec() != Snappy || int64(len(b))*expansionMax <= most {
+		return nil
+	}
+	if needed := snappyMemory(b.Records()); needed > most {
+		return newProduceError(messageTooLarge, "the batch needs %d bytes of memory to be decompressed, and the "+
+			"node allows %d: send smaller batches, use another compression.type, or raise memory.limit.bytes",
+			needed, most)
+	}
+	return nil
 }
 
 func (d *Validator) inspect(b Batch) (Contents, error) {

@@ -25,6 +25,7 @@ type snappyReader struct {
 	framed bool
 	plain  []byte // decompressed and not read yet
 	buf    []byte
+	window snappyWindow // of a large block
 }
 
 func (b *snappyReader) reset(src []byte) error {
@@ -43,6 +44,10 @@ func hasXerialHeader(src []byte) bool {
 
 func (b *snappyReader) Read(p []byte) (int, error) {
 	for len(b.plain) == 0 {
+		if b.window.hasMore() {
+			b.plain = b.window.next()
+			continue
+		}
 		block, err := b.nextBlock()
 		if err != nil {
 			return 0, err
@@ -58,8 +63,13 @@ func (b *snappyReader) Read(p []byte) (int, error) {
 			}
 			continue
 		}
-		if cap(b.buf) < size {
-			b.buf = make([]byte, size)
+		needed := blockMemory(block, size)
+		if cap(b.buf) < needed {
+			b.buf = make([]byte, needed)
+		}
+		if needed < size {
+			b.window = snappyWindow{elements: elementsOf(block), buf: b.buf[:0]}
+			continue
 		}
 		b.plain, err = snappy.Decode(b.buf[:size], block)
 		if err != nil {
@@ -106,8 +116,8 @@ func decodedSize(block []byte) (int, error) {
 	return size, err
 }
 
-// largestBlock is the largest decompressed size of a block.
-func largestBlock(src []byte) int64 {
+// snappyMemory is the most memory that one of the blocks needs.
+func snappyMemory(src []byte) int64 {
 	var b snappyReader
 	_ = b.reset(src)
 	largest := 0
@@ -117,7 +127,7 @@ func largestBlock(src []byte) int64 {
 			return int64(largest)
 		}
 		if size, err := decodedSize(block); err == nil {
-			largest = max(largest, size)
+			largest = max(largest, blockMemory(block, size))
 		}
 	}
 }

@@ -55,7 +55,8 @@ const (
 
 var layers = []layer{
 	// Both sides stand on these.
-	{name: "stored values", packages: []string{storedValues}, allowed: []string{storedValues}, forbidden: append(environment, "net/http")},
+	{name: "stored values", packages: []string{storedValues}, allowed: []string{storedValues, memoryShares},
+		forbidden: append(environment, "net/http")},
 	{name: "persistence", packages: []string{"persistence/.*"}, allowed: []string{"persistence/.*"}},
 	{name: "schema formats", packages: []string{schemaFormats}, allowed: []string{schemaFormats}, forbidden: append(environment, "net/http")},
 	{name: "TLS of clients", packages: []string{"internal/format/ssl"},

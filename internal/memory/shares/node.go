@@ -53,6 +53,9 @@ var (
 		Holds: "decompression, and as much for records that are held whole", WhenFull: "the request waits"})
 	Responses = ofNode(Share{Name: "responses", Divisor: 16, Max: 256 * mib, InTransit: true,
 		Holds: "records that are copied into responses", WhenFull: "responses are written in smaller pieces"})
+	Descriptions = ofNode(Share{Name: "descriptions", Divisor: 8, Min: 16 * mib, InTransit: true,
+		Holds:    "large responses with metadata, settings, groups or offsets",
+		WhenFull: "the request waits, and clients that do not read are disconnected"})
 	RemoteResponses = ofNode(Share{Name: "remote_responses", Divisor: 8, Min: 16 * mib, Max: 128 * mib,
 		Setting: "remote.storage.cache.bytes", InTransit: true,
 		Holds:    "records from the object store that clients have not received",

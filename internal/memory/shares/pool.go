@@ -12,7 +12,7 @@ import (
 // eleventh each, and the last eleventh is free for a newcomer. Nobody has to wait for another.
 type Pool struct {
 	share    *Share
-	bytesMax int64
+	bytesMax atomic.Int64
 	bytes    atomic.Int64
 	waits    atomic.Int64
 
@@ -23,8 +23,13 @@ type Pool struct {
 
 // NewPool returns a pool with so many bytes.
 func NewPool(s *Share, bytes int64) *Pool {
-	return &Pool{share: s, bytesMax: bytes, names: map[*Holding]string{}}
+	p := &Pool{share: s, names: map[*Holding]string{}}
+	p.Resize(bytes)
+	return p
 }
+
+// Resize changes the size of the pool. Holders follow when they next ask what is allowed.
+func (p *Pool) Resize(bytes int64) { p.bytesMax.Store(bytes) }
 
 // Holding is one holder's part of a pool. It belongs to one goroutine.
 type Holding struct {
@@ -61,11 +66,11 @@ func (h *Holding) Allowed() int64 { return h.pool.Allowed(h.bytes.Load()) }
 // Allowed returns how much a holder may have who has so many of the pool's bytes. That is never
 // less than 256 KiB, or than a sixteenth of a tiny pool.
 func (p *Pool) Allowed(own int64) int64 {
-	return max(p.HalfOfRest(own), min(256<<10, p.bytesMax/16), 1)
+	return max(p.HalfOfRest(own), min(256<<10, p.bytesMax.Load()/16), 1)
 }
 
 // HalfOfRest is Allowed without a minimum, for holders of which there may be very many.
-func (p *Pool) HalfOfRest(own int64) int64 { return (p.bytesMax - (p.bytes.Load() - own)) / 2 }
+func (p *Pool) HalfOfRest(own int64) int64 { return (p.bytesMax.Load() - (p.bytes.Load() - own)) / 2 }
 
 // AddWaits counts clients that were delayed or refused for lack of room.
 func (p *Pool) AddWaits(n int) { p.waits.Add(int64(n)) }
@@ -78,6 +83,6 @@ func (p *Pool) Use() Use {
 	for h, topic := range p.names {
 		byTopic[topic] += h.bytes.Load()
 	}
-	return Use{Share: p.share, Bytes: p.bytes.Load(), BytesMax: p.bytesMax, Waits: p.waits.Load(),
+	return Use{Share: p.share, Bytes: p.bytes.Load(), BytesMax: p.bytesMax.Load(), Waits: p.waits.Load(),
 		Holders: Largest(Topic, byTopic)}
 }
