@@ -14,7 +14,8 @@ import (
 // returns math.MaxInt64.
 //
 // Both versions are read. systemd sets MemoryMax= on the service's own group; container runtimes
-// and Kubernetes set the limit of a group above it.
+// and Kubernetes set the limit of a group above it. A container does not see those groups, and only
+// version 1 reports their limit.
 func cgroupMemoryLimit(files fs.FS) int64 {
 	least := int64(math.MaxInt64)
 	groups, err := fs.ReadFile(files, "proc/self/cgroup")
@@ -35,8 +36,9 @@ func cgroupMemoryLimit(files fs.FS) int64 {
 			continue
 		}
 		for at := m.below(group); ; at = path.Dir(at) {
+			dir := path.Join(strings.TrimPrefix(m.mountPoint, "/"), at)
 			for _, limit := range m.limitFiles {
-				least = min(least, readLimit(files, path.Join(strings.TrimPrefix(m.mountPoint, "/"), at, limit)))
+				least = min(least, readLimit(files, path.Join(dir, limit.name), limit.key))
 			}
 			if at == "." {
 				break
@@ -53,8 +55,11 @@ type cgroupMount struct {
 	// controller is its name in /proc/self/cgroup; empty for version 2.
 	controller string
 	// limitFiles are the files in a group's directory that have its limits.
-	limitFiles []string
+	limitFiles []limitFile
 }
+
+// limitFile has a limit in the line that begins with key.
+type limitFile struct{ name, key string }
 
 // parseCgroupMount parses a line of mountinfo: ID PARENT DEVICE ROOT MOUNTPOINT OPTIONS... - TYPE
 // SOURCE OPTIONS.
@@ -68,11 +73,11 @@ func parseCgroupMount(line string) (m cgroupMount, ok bool) {
 	m.mountPoint = where[4]
 	switch {
 	case what[0] == "cgroup2":
-		m.limitFiles = []string{"memory.max", "memory.high"}
+		m.limitFiles = []limitFile{{name: "memory.max"}, {name: "memory.high"}}
 		return m, true
 	case what[0] == "cgroup" && slices.Contains(strings.Split(what[2], ","), "memory"):
 		m.controller = "memory"
-		m.limitFiles = []string{"memory.limit_in_bytes"}
+		m.limitFiles = []limitFile{{name: "memory.limit_in_bytes"}, {"memory.stat", "hierarchical_memory_limit "}}
 		return m, true
 	}
 	return m, false
@@ -102,14 +107,16 @@ func cgroupPath(groups, controller string) (string, bool) {
 }
 
 // readLimit reads a limit in bytes. "max", or a missing file, is no limit.
-func readLimit(files fs.FS, name string) int64 {
+func readLimit(files fs.FS, name, key string) int64 {
 	content, err := fs.ReadFile(files, name)
 	if err != nil {
 		return math.MaxInt64
 	}
-	limit, err := strconv.ParseInt(strings.TrimSpace(string(content)), 10, 64)
-	if err != nil || limit <= 0 {
-		return math.MaxInt64
+	for line := range strings.Lines(string(content)) {
+		value, hasKey := strings.CutPrefix(line, key)
+		if limit, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64); hasKey && err == nil && limit > 0 {
+			return limit
+		}
 	}
-	return limit
+	return math.MaxInt64
 }

@@ -1,8 +1,10 @@
 package memory
 
 import (
+	"io/fs"
 	"math"
 	"os"
+	"syscall"
 	"testing"
 	"testing/fstest"
 )
@@ -32,6 +34,11 @@ func TestTheSmallestLimitOfTheControlGroupsCounts(t *testing.T) {
 			"memory/user/troupe/memory.limit_in_bytes": "9223372036854771712\n", "memory/user/memory.limit_in_bytes": "1048576\n"}, 1 << 20},
 		"version 1, only the container's group is mounted": {"4:memory:/docker/abc\n", "35 30 0:31 /docker/abc /sys/fs/cgroup/memory ro - cgroup cgroup rw,memory\n",
 			map[string]string{"memory/memory.limit_in_bytes": "2097152\n"}, 1 << 21},
+		"version 1, a group above what is mounted": {"4:memory:/ecs/task/box\n",
+			"35 30 0:31 /ecs/task/box /sys/fs/cgroup/memory ro - cgroup cgroup rw,memory\n",
+			map[string]string{"memory/memory.limit_in_bytes": "9223372036854771712\n",
+				"memory/memory.stat": "cache 7\nhierarchical_memory_limit 4194304\nhierarchical_memsw_limit 9\n"},
+			1 << 22},
 	} {
 		files := fstest.MapFS{"proc/self/cgroup": {Data: []byte(c.groups)}, "proc/self/mountinfo": {Data: []byte(c.mounts)}}
 		for at, limit := range c.limits {
@@ -46,5 +53,26 @@ func TestTheSmallestLimitOfTheControlGroupsCounts(t *testing.T) {
 	}
 	if Available() < 1<<20 || cgroupMemoryLimit(os.DirFS("/")) < 1<<20 {
 		t.Error("this machine has less than a megabyte")
+	}
+}
+
+// noDescriptors is a file system in a process that cannot open more files.
+type noDescriptors struct{}
+
+func (noDescriptors) Open(string) (fs.File, error) { return nil, syscall.EMFILE }
+
+func TestALimitThatChangesIsFollowed(t *testing.T) {
+	defer Refresh()
+	limited := func(bytes string) fs.FS {
+		return fstest.MapFS{"proc/self/cgroup": {Data: []byte("0::/")}, "proc/self/mountinfo": {Data: []byte(version2)},
+			"sys/fs/cgroup/memory.max": {Data: []byte(bytes)}}
+	}
+	for i, step := range []struct {
+		files fs.FS
+		want  int64
+	}{{limited("2000"), 2000}, {limited("500"), 500}, {noDescriptors{}, 500}, {limited("3000"), 3000}} {
+		if got := refresh(step.files); got != step.want || Available() != step.want {
+			t.Errorf("step %d: %d bytes are available, want %d", i, got, step.want)
+		}
 	}
 }

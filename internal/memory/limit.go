@@ -6,27 +6,63 @@
 package memory
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"math"
 	"os"
 	"runtime/debug"
-	"sync"
+	"sync/atomic"
 
 	"github.com/troupe-broker/troupe/internal/format/text"
 )
 
 // Available returns the memory of the machine, or less if the process's control groups allow less.
 // It returns math.MaxInt64 if neither is known.
-func Available() int64 { return available() }
+func Available() int64 {
+	if bytes := available.Load(); bytes > 0 {
+		return bytes
+	}
+	return Refresh()
+}
 
-var available = sync.OnceValue(func() int64 {
+// available is the last result of Refresh; 0: there is none.
+var available atomic.Int64
+
+// Refresh reads anew what is available, and returns it. A container can be resized while it runs.
+func Refresh() int64 { return refresh(os.DirFS("/")) }
+
+// refresh keeps the last result if a file could not be opened, for example for lack of descriptors.
+// Such a file would count as no limit.
+func refresh(root fs.FS) int64 {
 	total := installed()
 	if total <= 0 {
 		total = math.MaxInt64
 	}
-	return min(total, cgroupMemoryLimit(os.DirFS("/")))
-})
+	files := &watchedFiles{FS: root}
+	total = min(total, cgroupMemoryLimit(files))
+	if last := available.Load(); files.hasFailed && last > 0 {
+		total = min(total, last)
+	}
+	available.Store(total)
+	return total
+}
+
+// watchedFiles notes whether a file that exists could not be opened.
+type watchedFiles struct {
+	fs.FS
+	hasFailed bool
+}
+
+// Open implements fs.FS.
+func (w *watchedFiles) Open(name string) (fs.File, error) {
+	file, err := w.FS.Open(name)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
+		w.hasFailed = true
+	}
+	return file, err
+}
 
 // Limit returns the soft limit of the process: that of Go's runtime, or three quarters of what is
 // available if the runtime has none. A library calls only this, and leaves the runtime alone.
