@@ -82,6 +82,7 @@ type batchValidation struct {
 	now          int64 // milliseconds since 1970
 	needsRewrite bool  // the records have shown that the batch has to be rewritten
 	hasMemory    bool  // memory is reserved for the new batch
+	plainBytes   int64 // the size of the decompressed records, once needsRewrite is set
 	// earlySchemas checks schemas while the records are decompressed; nil: nothing does.
 	earlySchemas *validation.Check
 	// schemasPassed is set if that has accepted all of them.
@@ -94,6 +95,23 @@ type batchValidation struct {
 // records are read.
 func (r *batchValidation) mayNeedRewrite() bool {
 	return r.needsRewrite || r.messageSet != nil || r.recompress && r.codec != r.batch.Attributes().Codec()
+}
+
+// rewriteBytes returns the most that the new batch can take. It is 0 if none is needed, and until
+// the records of a compressed batch have been read.
+func (r *batchValidation) rewriteBytes() int64 {
+	plain := r.plainBytes
+	switch {
+	case r.messageSet != nil:
+		return int64(max(r.maxBytes, 1))
+	case r.needsRewrite:
+	case r.mayNeedRewrite() && r.batch.Attributes().Codec() == record.None:
+		plain = int64(len(r.batch))
+	default:
+		return 0
+	}
+	// A new offset adds up to 5 bytes to a record of at least 7. Snappy then adds a sixth at worst.
+	return min(2*plain+1<<10, int64(r.maxBytes))
 }
 
 // validator returns the checks for the batch's records.
@@ -139,6 +157,9 @@ func (r *batchValidation) validateInline() (refusal *record.ProduceError, done b
 // own (S25) or if consumers could not read the batch as it is. Without memory for that it only sets
 // needsRewrite.
 func (r *batchValidation) validate() (refusal *record.ProduceError) {
+	if r.needsRewrite {
+		return r.rewrite()
+	}
 	if r.messageSet != nil {
 		r.batch, refusal = oldformat.ToBatch(r.messageSet, r.maxBytes, maxDecompressedBytes)
 		if refusal != nil {
@@ -158,22 +179,29 @@ func (r *batchValidation) validate() (refusal *record.ProduceError) {
 		return refusal
 	}
 	r.findTombstones(maxDecompressedBytes)
-	o := record.RewriteOptions{Codec: r.batch.Attributes().Codec(), MaxBytes: r.maxBytes, MaxDecompressedBytes: maxDecompressedBytes, Renumber: true}
-	if r.recompress {
-		o.Codec = r.codec
-		o.Level = r.level
-	}
-	if !contents.NonSequential && r.batch.Portable() && o.Codec == r.batch.Attributes().Codec() {
+	if !contents.NonSequential && r.batch.Portable() && (!r.recompress || r.codec == r.batch.Attributes().Codec()) {
 		r.batch.SetMaxTimestamp(contents.MaxTimestamp)
 		return nil
 	}
 	r.needsRewrite = true
+	r.plainBytes = contents.Bytes
 	if !r.hasMemory {
 		return nil
 	}
+	return r.rewrite()
+}
+
+// rewrite replaces a valid batch.
+func (r *batchValidation) rewrite() *record.ProduceError {
+	o := record.RewriteOptions{Codec: r.batch.Attributes().Codec(), MaxBytes: r.maxBytes,
+		MaxDecompressedBytes: maxDecompressedBytes, Renumber: true}
+	if r.recompress {
+		o.Codec = r.codec
+		o.Level = r.level
+	}
 	var room []byte
 	if o.Codec == record.None {
-		room = make([]byte, 0, min(record.HeaderSize+int(contents.Bytes), r.maxBytes))
+		room = make([]byte, 0, min(record.HeaderSize+int(r.plainBytes), r.maxBytes))
 	}
 	again, err := record.Rewrite(room, r.batch, o)
 	switch {

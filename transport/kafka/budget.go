@@ -1,63 +1,60 @@
 package kafka
 
 import (
-	"sync/atomic"
-
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/memory"
 	"github.com/troupe-broker/troupe/internal/memory/shares"
 )
 
-// Memory bounds the memory that the clients of all listeners of a node may use. Batches that are
-// rewritten have a budget of their own: they wait for one another and never for requests, which
-// wait for them.
+// Memory bounds the memory that the clients of all listeners of a node may use.
+//
+// The shares cannot deadlock, because they are taken in one order: requests, then batches or
+// descriptions, then the decoders of package record. The holder of a share waits only for later
+// ones, for actors, and for its client to read. It needs no further request to finish.
 type Memory struct {
 	requests *intake
-	batches  *budget
+	// batches has what is rewritten for producers, or converted for old consumers.
+	batches *shares.Budget
+	// descriptions has the responses that grow with the cluster, until they are sent.
+	descriptions *shares.Budget
+	surveys      surveySizes
 	// responses has the buffers into which records are copied for a write. Nobody waits for it.
-	responses *budget
+	responses *shares.Budget
 	// remote has records from the object store, until they are sent. Producers never wait for it.
-	remote *budget
+	remote *shares.Budget
 }
 
 // NewMemory returns a Memory with that many bytes for requests, and remoteBytes for records from
-// the object store. Its other shares keep their ratio to that of requests.
+// the object store. Its other shares keep their ratio to the share of requests.
 func NewMemory(bytes, remoteBytes int64) *Memory {
-	whole := min(bytes, 1<<50) * shares.Requests.Divisor
+	m := &Memory{requests: newIntake(bytes, memory.IsExceeded), batches: shares.NewBudget(0),
+		descriptions: shares.NewBudget(0), responses: shares.NewBudget(0), remote: shares.NewBudget(0)}
+	m.descriptions.Resize(shares.Descriptions.Of(limitFor(bytes)))
+	m.resize(bytes, remoteBytes)
+	return m
+}
+
+// limitFor returns the memory limit of which requests get so many bytes.
+func limitFor(requestBytes int64) int64 { return min(requestBytes, 1<<50) * shares.Requests.Divisor }
+
+// SetLimit sizes the shares by a node's settings and memory limit, also while they are in use.
+func (m *Memory) SetLimit(l setting.Layers, limit int64) {
+	m.descriptions.Resize(shares.Descriptions.Of(min(limit, 1<<50)))
+	m.resize(l.Share(shares.Requests, limit), l.Share(shares.RemoteResponses, limit))
+}
+
+func (m *Memory) resize(bytes, remoteBytes int64) {
+	m.requests.setMax(bytes)
+	m.batches.Resize(shares.Rewrites.Of(limitFor(bytes)))
+	m.responses.Resize(shares.Responses.Of(limitFor(bytes)))
 	// A reader's next fetch can arrive before its last response has returned the memory.
-	remoteBytes = max(remoteBytes, remoteReadsMax*remoteAnswerBytes)
-	return &Memory{requests: newIntake(bytes, memory.IsExceeded), batches: newBudget(shares.Rewrites.Of(whole)),
-		responses: newBudget(shares.Responses.Of(whole)), remote: newBudget(remoteBytes)}
+	m.remote.Resize(max(remoteBytes, remoteReadsMax*remoteAnswerBytes))
 }
 
-// Uses returns how full its shares are. Only requests count their waits: the other budgets are
-// used up by design whenever there is enough work.
+// Uses returns how full its shares are.
 func (m *Memory) Uses() []shares.Use {
-	return []shares.Use{m.requests.use(), m.batches.use(shares.Rewrites), m.responses.use(shares.Responses),
-		m.remote.use(shares.RemoteResponses)}
+	return []shares.Use{m.requests.use(), m.batches.Use(shares.Rewrites), m.responses.Use(shares.Responses),
+		m.descriptions.Use(shares.Descriptions), m.remote.Use(shares.RemoteResponses)}
 }
 
-// budget bounds how many bytes are held at once.
-type budget struct {
-	max  int64
-	used atomic.Int64
-}
-
-func newBudget(max int64) *budget { return &budget{max: max} }
-
-// tryAcquire takes n bytes if they are free or nothing is held, so that one always gets in.
-func (b *budget) tryAcquire(n int64) bool {
-	if now := b.used.Add(n); now <= b.max || now == n {
-		return true
-	}
-	b.used.Add(-n)
-	return false
-}
-
-func (b *budget) isHalfUsed() bool { return b.used.Load() > b.max/2 }
-
-// release returns n bytes.
-func (b *budget) release(n int64) { b.used.Add(-n) }
-
-func (b *budget) use(s *shares.Share) shares.Use {
-	return shares.Use{Share: s, Bytes: b.used.Load(), BytesMax: b.max}
-}
+func isHalfUsed(b *shares.Budget) bool { return b.Bytes() > b.BytesMax()/2 }

@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -26,7 +25,7 @@ func TestRewrittenBatchesShareMemory(t *testing.T) {
 		h.ask(produceOf(-1, "t", batches...), 9, 1)
 		answered := 0
 		for range 100 {
-			if used := memory.batches.used.Load(); used > 3*most || used == 0 && answered < partitions {
+			if used := memory.batches.Bytes(); used > 3*most || (used == 0 && answered < partitions) {
 				t.Fatalf("%d bytes are held after %d answers", used, answered)
 			}
 			if !stays && answered == 2 {
@@ -37,9 +36,8 @@ func TestRewrittenBatchesShareMemory(t *testing.T) {
 				answered++
 				h.answer(h.asks[0], &message.Appended{})
 			}
-			h.sleep(memoryBackoff + time.Millisecond)
 		}
-		if used := memory.batches.used.Load(); used != 0 {
+		if used := memory.batches.Bytes(); used != 0 {
 			t.Errorf("the client stays: %v, and %d bytes are held", stays, used)
 		}
 		if stays {
@@ -49,6 +47,43 @@ func TestRewrittenBatchesShareMemory(t *testing.T) {
 					t.Errorf("%+v", p)
 				}
 			}
+		}
+	}
+}
+
+// A batch reserves by its own size, and waits behind those that have asked before.
+func TestRewrittenBatchesReserveTheirSizeInOrder(t *testing.T) {
+	img := cluster(map[string]int{"t": 1}, config("t", "compression.type", "lz4"),
+		config("t", "max.message.bytes", "50000000"))
+	for _, codec := range []record.Codec{record.None, record.Zstd} {
+		memory := NewMemory(200_000, 0)
+		memory.batches.Add(1000)
+		produce := func(records int) *harness {
+			h := newHarness(t, img, func(o *Options) { o.Memory = memory })
+			h.ask(produceOf(-1, "t", batch(records, func(b *record.Builder) { b.Codec = codec })), 9, 1)
+			return h
+		}
+		first, large, leaving, last := produce(1), produce(10_000), produce(1), produce(1)
+		expect := func(when string, want ...int) {
+			t.Helper()
+			for i, h := range []*harness{first, large, last} {
+				if h.run(); len(h.asks) != want[i] {
+					t.Fatalf("%s, %s: client %d has %d appends", codec, when, i, len(h.asks))
+				}
+			}
+		}
+		expect("beside other batches", 1, 0, 0)
+		leaving.tell(&Closed{})
+		memory.batches.Release(1000)
+		first.answer(first.asks[0], &message.Appended{})
+		if len(large.inbox) != 1 || len(last.inbox) != 0 {
+			t.Fatalf("%s: the large batch is not the next", codec)
+		}
+		expect("after them", 0, 1, 1)
+		large.tell(&Closed{})
+		last.tell(&Closed{})
+		if u := memory.batches.Use(nil); u.Bytes != 0 || u.Waits != 3 {
+			t.Errorf("%s: at the end: %+v", codec, u)
 		}
 	}
 }

@@ -33,8 +33,9 @@ type connection struct {
 	// queue has the requests whose responses are not sent yet, in order of arrival.
 	queue []*Request
 	// joined has responses that have left the queue, and wait to be written together.
-	joined joinedResponses
-	early  earlyBatches
+	joined  joinedResponses
+	early   earlyBatches
+	reading reading
 	// started is how many requests at the front of the queue have started.
 	started int
 	// producesInFlight counts started Produce requests without a response.
@@ -167,6 +168,7 @@ func newConnection(conn ClientConn, opts Options, v *versionTable) func() stage.
 // Receive dispatches a message to its handler.
 func (k *connection) Receive(c stage.Context) {
 	defer k.recoverPanic(c)
+	defer k.updatePermit()
 	k.throttling.beginWork(c)
 	defer k.throttling.endWork(c)
 	if id := c.Answers(); id != 0 {
@@ -198,10 +200,6 @@ func (k *connection) Receive(c stage.Context) {
 	case *delayedCall:
 		if !k.closed {
 			m.then(c)
-		}
-	case *retryValidation:
-		if !k.closed {
-			m.p.offloadValidation(c, m.at, m.batchValidation)
 		}
 	case *fetchTimeout:
 		k.fetchState.fetchTimedOut(c, m)
@@ -253,6 +251,7 @@ func (k *connection) enqueue(c stage.Context, f *Frame) {
 		f.done(true)
 		return
 	}
+	k.reading.received.add(f.Bytes)
 	k.queue = append(k.queue, &Request{conn: k, frame: f, arrived: c.Now()})
 	k.releaseHeldHeartbeat(c)
 	k.startRequests(c)
@@ -391,6 +390,7 @@ func (k *connection) completeRequest(c stage.Context, r *Request, a *Response) {
 		return
 	}
 	r.completed = true
+	r.memory.release()
 	r.logChanges(true)
 	r.response = a
 	k.countInFlight(r.Key, -1)
@@ -496,6 +496,7 @@ func (k *connection) releaseAll(c stage.Context) {
 	k.clientConn.Close()
 	for _, r := range k.queue {
 		r.logChanges(false)
+		r.memory.release()
 		if r.response != nil {
 			r.response.Finish()
 		}

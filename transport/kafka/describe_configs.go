@@ -1,7 +1,9 @@
 package kafka
 
 import (
+	"bytes"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +13,8 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/protocol"
+	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
 // describeConfigs returns settings and their sources (S106, S107). v0 marks defaults, v1 has
@@ -18,25 +22,83 @@ import (
 var describeConfigs = api{key: 32, min: 0, max: 4, lease: servedWithoutLease,
 	schema: "(1 s [s]) 1@1+ 1@3+", handle: decoded(onDescribeConfigs)}
 
+// onDescribeConfigs encodes one resource after the other, because kmsg's structs take several times
+// the size of their encoding. A large response is kept in pieces, so it is never copied to grow.
 func onDescribeConfigs(c stage.Context, r *Request, q *kmsg.DescribeConfigsRequest) {
-	resp := kmsg.NewPtrDescribeConfigsResponse()
-	for _, ask := range q.Resources {
-		out := kmsg.DescribeConfigsResponseResource{ResourceType: ask.ResourceType, ResourceName: ask.ResourceName, Configs: []kmsg.DescribeConfigsResponseResourceConfig{}}
-		of := message.Resource{Kind: message.ResourceKind(ask.ResourceType), Name: ask.ResourceName}
-		found, p := []setting.Resolved(nil), refusal(r.checkConfigs(c, kmsg.ACLOperationDescribeConfigs, of.Kind, of.Name))
-		if p.Code == message.OK {
-			found, p = describeResource(r, of)
+	w := writer{r.beginResponse(), r.flexible()}
+	w.int32(0) // throttle_time_ms
+	w.length(len(q.Resources))
+	var piece, scratch []byte
+	room := settingsBytesMax(r.conn.opts.Memory)
+	for i := range q.Resources {
+		var encoded []byte
+		scratch, encoded = encodeResource(scratch[:0], r, resourceSettings(c, r, q, &q.Resources[i], room > 0))
+		if encoded == nil {
+			w.Finish()
+			r.Refuse(c, errLongString)
+			return
 		}
-		out.ErrorMessage = stringOrNil(p.Message)
-		out.ErrorCode = int16(p.Code)
-		for _, e := range found {
-			if len(ask.ConfigNames) == 0 || slices.Contains(ask.ConfigNames, e.Name) {
-				out.Configs = append(out.Configs, describedConfig(e, q))
-			}
+		room -= int64(len(encoded))
+		piece = append(piece, encoded...)
+		if len(piece) >= vectoredWriteBytes {
+			w.embed(logview.Slice{File: bytes.NewReader(bytes.Clone(piece)), Bytes: len(piece)})
+			piece = piece[:0]
 		}
-		resp.Resources = append(resp.Resources, out)
 	}
-	r.Respond(c, resp)
+	w.Bytes = append(w.Bytes, piece...)
+	w.noTags()
+	r.countResponse(w.Response)
+	r.endResponse(c, w.Response)
+}
+
+// settingsBytesMax returns the size beyond which a response has no further settings: half of the
+// node's memory limit. A request may name one resource any number of times.
+func settingsBytesMax(m *Memory) int64 {
+	if m == nil {
+		return math.MaxInt32 / 2
+	}
+	return min(4*m.descriptions.BytesMax(), math.MaxInt32/2)
+}
+
+var settingsTooLarge = message.Problem{Code: message.InvalidRequest,
+	Message: "The response is too large: describe fewer resources at a time, or raise memory.limit.bytes."}
+
+func resourceSettings(c stage.Context, r *Request, q *kmsg.DescribeConfigsRequest,
+	ask *kmsg.DescribeConfigsRequestResource, hasRoom bool) kmsg.DescribeConfigsResponseResource {
+	of := message.Resource{Kind: message.ResourceKind(ask.ResourceType), Name: ask.ResourceName}
+	found, p := []setting.Resolved(nil), settingsTooLarge
+	if hasRoom {
+		p = refusal(r.checkConfigs(c, kmsg.ACLOperationDescribeConfigs, of.Kind, of.Name))
+	}
+	if p.Code == message.OK {
+		found, p = describeResource(r, of)
+	}
+	out := kmsg.DescribeConfigsResponseResource{ResourceType: ask.ResourceType, ResourceName: ask.ResourceName,
+		ErrorCode: int16(p.Code), ErrorMessage: stringOrNil(p.Message),
+		Configs: make([]kmsg.DescribeConfigsResponseResourceConfig, 0, len(found))}
+	for _, e := range found {
+		if len(ask.ConfigNames) == 0 || slices.Contains(ask.ConfigNames, e.Name) {
+			out.Configs = append(out.Configs, describedConfig(e, q))
+		}
+	}
+	return out
+}
+
+// encodeResource appends a response with one resource to a buffer. It returns both the buffer and
+// the resource's part of it, which is nil if a text is too long for the version.
+func encodeResource(to []byte, r *Request, resource kmsg.DescribeConfigsResponseResource) (all, part []byte) {
+	all = protocol.Append(to, &kmsg.DescribeConfigsResponse{Version: r.Version,
+		Resources: []kmsg.DescribeConfigsResponseResource{resource}})
+	if all == nil {
+		return nil, nil
+	}
+	d := reader{all, r.flexible()}
+	d.int32()
+	d.length()
+	if d.flexible { // the response ends with the count of its tags
+		return all, d.rest[:len(d.rest)-1]
+	}
+	return all, d.rest
 }
 
 // describeResource returns a resource's settings, or a problem.

@@ -28,6 +28,8 @@
 // With access control, a request waits while the node has no lease. If that is wrong for the API,
 // give its row a leasePolicy (lease.go), and add it to TestEveryAPIInEveryStateOfTheLease.
 //
+// If its response grows with the cluster, give it a case in estimateResponse (response_memory.go).
+//
 // Troupe's own requests (vitals, backups, restores, mirrors) travel in tagged fields of
 // DescribeCluster. Each operation has a row in own_table.go, which names its checks and handler.
 //

@@ -3,10 +3,10 @@ package kafka
 import (
 	"bytes"
 	"errors"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 	"github.com/troupe-broker/troupe/persistence/logview"
 	"github.com/troupe-broker/troupe/transport/kafka/oldformat"
 	"github.com/troupe-broker/troupe/transport/kafka/session"
@@ -28,7 +28,7 @@ func (f *fetch) wantsMessageSets() bool { return f.r.Version < recordBatchVersio
 
 // conversion converts the batches that one fetch has found.
 type conversion struct {
-	memory            *budget
+	memory            *shares.Budget // nil: nothing is counted
 	format            int8
 	maxPartitionBytes int // bytes for each partition
 	partitions        []convertedPartition
@@ -51,7 +51,7 @@ func (f *fetch) convert(c stage.Context) bool {
 	if f.convertedBytes > 0 {
 		return false
 	}
-	job := &conversion{memory: f.r.conn.opts.conversionMemory}
+	job := &conversion{}
 	if f.r.Version >= 2 {
 		job.format = 1
 	}
@@ -65,37 +65,17 @@ func (f *fetch) convert(c stage.Context) bool {
 	if len(job.partitions) == 0 {
 		return false
 	}
-	if b := job.memory; b != nil && b.used.Load() >= b.max {
-		f.r.conn.fetchState.parked = f
-		f.timer = c.After(memoryBackoff, &fetchTimeout{f})
+	if m := f.r.conn.opts.Memory; m != nil {
+		job.memory = m.batches
+	}
+	if job.memory != nil && f.r.memory == nil {
+		// The slices are checked again after the wait.
+		f.r.reserve(c, job.memory, int64(min(size, oldFetchBytesMax)), f.respond)
 		return true
 	}
 	job.maxPartitionBytes = min(f.maxBytes, oldFetchBytesMax) / len(job.partitions)
 	f.r.Offload(c, readRecordsCost(size), job.run, func(c stage.Context, _ any) { f.respondConverted(c, job) })
 	return true
-}
-
-// memoryBackoff is the delay before the actor looks again for memory for a conversion.
-const memoryBackoff = 20 * time.Millisecond
-
-// reservation is a number of bytes taken from a budget. Without a budget it counts nothing.
-type reservation struct {
-	budget *budget
-	bytes  int64
-}
-
-func (h *reservation) add(bytes int) {
-	if h.budget != nil {
-		h.budget.used.Add(int64(bytes))
-		h.bytes += int64(bytes)
-	}
-}
-
-func (h *reservation) release() {
-	if h.bytes > 0 {
-		h.budget.release(h.bytes)
-		h.bytes = 0
-	}
 }
 
 // run converts one partition after the other.
@@ -136,6 +116,8 @@ func (f *fetch) respondConverted(c stage.Context, j *conversion) {
 		f.respond(c)
 		return
 	}
+	f.r.memory.release()
+	f.r.memory = nil
 	f.image = f.r.conn.latestImage(c, f.image)
 	f.expired = f.expired || c.Now().Sub(f.r.arrived) >= f.maxWait
 	f.respondNow = false

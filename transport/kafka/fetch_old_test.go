@@ -99,16 +99,18 @@ func TestDamageIsReportedToOldClients(t *testing.T) {
 // TestConversionNeedsMemory checks that converted messages count for the listener's budget until
 // they are sent. While the budget is used up, a conversion waits.
 func TestConversionNeedsMemory(t *testing.T) {
-	b := newBudget(1000)
-	h := newHarness(t, cluster(map[string]int{"t": 1}), func(o *Options) { o.conversionMemory = b })
+	memory := NewMemory(2000, 0)
+	b := memory.batches
+	h := newHarness(t, cluster(map[string]int{"t": 1}), func(o *Options) { o.Memory = memory })
 	h.views[address("t", 0)] = newLog(3)
-	b.used.Add(1000)
+	b.Add(1000)
 	h.ask(fetchOf(0, 1, "t", 0), 1, 1)
 	h.sleep(time.Second)
 	h.silent()
-	b.used.Add(-1)
-	h.sleep(memoryBackoff)
-	if got, _ := messageOffsets(read(h, kmsg.NewPtrFetchResponse(), 1, 1).Topics[0].Partitions[0].RecordBatches); len(got) != 3 || b.used.Load() != 999 {
-		t.Errorf("%d messages, %d bytes are held", len(got), b.used.Load())
+	b.Release(500)
+	h.run()
+	got, _ := messageOffsets(read(h, kmsg.NewPtrFetchResponse(), 1, 1).Topics[0].Partitions[0].RecordBatches)
+	if len(got) != 3 || b.Bytes() != 500 {
+		t.Errorf("%d messages, %d bytes are held", len(got), b.Bytes())
 	}
 }

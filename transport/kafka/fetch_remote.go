@@ -131,11 +131,10 @@ func (a *remoteRead) reserve() bool {
 		return true
 	}
 	holdsOthers := slices.ContainsFunc(a.k.fetchState.remote, func(b *remoteRead) bool { return b != a && b.turn.wait == 0 })
-	if holdsOthers && m.remote.isHalfUsed() || !m.remote.tryAcquire(remoteAnswerBytes) {
+	if holdsOthers && isHalfUsed(m.remote) {
 		return false
 	}
-	a.memory = reservation{m.remote, remoteAnswerBytes}
-	return true
+	return a.memory.tryAcquire(m.remote, remoteAnswerBytes)
 }
 
 // keep holds the answer for the next fetch, unless the client pauses while others need the memory.
@@ -143,7 +142,7 @@ func (a *remoteRead) keep(c stage.Context) {
 	a.keepTimer = c.After(remoteKeepTime, &delayedCall{func(c stage.Context) {
 		switch {
 		case a.memory.bytes == 0:
-		case a.k.fetchState.parked == nil && a.memory.budget.isHalfUsed():
+		case a.k.fetchState.parked == nil && isHalfUsed(a.memory.budget):
 			a.drop()
 		default:
 			a.keep(c)

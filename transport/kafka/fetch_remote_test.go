@@ -206,14 +206,14 @@ func TestThousandColdConnectionsShareBoundedMemory(t *testing.T) {
 	for _, h := range all {
 		h.tell(&Closed{})
 	}
-	if used := memory.remote.used.Load(); used != 0 {
+	if used := memory.remote.Bytes(); used != 0 {
 		t.Errorf("%d bytes are not returned", used)
 	}
 }
 
 func TestSmallestCacheLeavesMemoryForTheNextFetch(t *testing.T) {
 	memory := NewMemory(1<<30, 1<<20)
-	memory.remote.used.Add(remoteAnswerBytes) // of the last response
+	memory.remote.Add(remoteAnswerBytes) // of the last response
 	h := newHarness(t, cluster(map[string]int{"t": 1}), func(o *Options) { o.Memory = memory })
 	h.views[address("t", 0)] = tieredLog(0)
 	h.ask(fetchOf(500, 1, "t", 0), 12, 1)

@@ -24,9 +24,10 @@ func (f *fetch) respond(c stage.Context) {
 	if f.mayDrop() {
 		f.r.conn.fetchState.dropPartitions(f.r.conn.opts.Sessions)
 	}
-	if f.convertedBytes > 0 {
-		w.reservation.budget = f.r.conn.opts.conversionMemory
+	if m := f.r.conn.opts.Memory; m != nil && f.convertedBytes > 0 {
+		w.reservation.budget = m.batches
 		w.reservation.add(f.convertedBytes)
+		w.holdsUpOthers = true
 	}
 	f.endResponse(c, w, named)
 }

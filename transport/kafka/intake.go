@@ -19,11 +19,11 @@ const tightDivisor = 8
 // gets the overdraft, which is not counted until that request has arrived. The next overdraft waits
 // until the count is back within the limit.
 type intake struct {
-	max int64
 	// isTight reports whether the process is short of memory.
 	isTight func() bool
 
 	mu   sync.Mutex
+	max  int64
 	used int64
 	// arriving is the part of used that belongs to requests which are not whole yet.
 	arriving  int64
@@ -47,6 +47,14 @@ type claim struct {
 
 func newIntake(max int64, isTight func() bool) *intake {
 	return &intake{max: max, isTight: isTight, byHost: map[string]int64{}}
+}
+
+// setMax changes the limit. Requests keep what they have.
+func (t *intake) setMax(bytes int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.max = bytes
+	t.admitQueued()
 }
 
 func (t *intake) limit() int64 {
@@ -89,6 +97,7 @@ func (t *intake) takeOrQueue(c *claim, bytes int64) bool {
 		c.number = t.lastNumber
 	}
 	c.wants = bytes
+	t.admitQueued() // the limit may have risen since a garbage collection, and they were first
 	if t.overdraft == c || t.admit(c, t.limit()) {
 		return true
 	}

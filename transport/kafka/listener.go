@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/internal/memory/shares"
 )
 
 // Limits bound the resources that clients may use. The zero value of a field is its default.
@@ -74,7 +75,7 @@ type Listener struct {
 	// peerPorts is used only while the node has no lease.
 	peerPorts peerPorts
 	// loginMemory bounds the large requests of clients that have not authenticated.
-	loginMemory *budget
+	loginMemory *shares.Budget
 	fullWarned  time.Time // when it last logged that clients wait for descriptors
 
 	mu         sync.Mutex
@@ -99,10 +100,9 @@ func Listen(address string, st stage.Stage, opts Options, limits Limits) (*Liste
 	if opts.Memory == nil {
 		opts.Memory = NewMemory(limits.QueuedBytes, limits.QueuedBytes)
 	}
-	opts.conversionMemory = opts.Memory.batches
 	opts.nonce = rand.Text
 	l := &Listener{stage: st, opts: opts.withDefaults(), limits: limits, inner: listen,
-		intake: opts.Memory.requests, loginMemory: newBudget(loginMemoryBytes),
+		intake: opts.Memory.requests, loginMemory: shares.NewBudget(loginMemoryBytes),
 		sockets: map[*socket]struct{}{}, lastNumber: uint64(opts.Index) << 48}
 	l.capacity.L = &l.mu
 	l.running.Go(l.accept)

@@ -35,10 +35,10 @@ func (s *socket) admitLogin(size int) (done func(), err error) {
 		return done, nil
 	}
 	memory := s.listener.loginMemory
-	if !memory.tryAcquire(int64(size)) {
+	if !memory.TryAcquire(int64(size)) {
 		return done, errLoginMemory
 	}
-	return func() { memory.release(int64(size)) }, nil
+	return func() { memory.Release(int64(size)) }, nil
 }
 
 // idleLimit returns how long the client may be silent now.

@@ -51,7 +51,7 @@ type Options struct {
 	Log *slog.Logger
 	// Audit records logins, refusals and changes. nil: they are not recorded.
 	Audit *audit.Log
-	// Memory bounds the memory of requests. nil: each listener has a budget of its own
+	// Memory bounds requests and responses. nil: each listener has a budget of its own
 	// (Limits.QueuedBytes).
 	Memory *Memory
 	// RemotePace spaces out reads from the object store beside producers. nil: they never wait.
@@ -68,11 +68,13 @@ type Options struct {
 	// PlainUsers are the ConfiguredUsers of PLAIN.
 	PlainUsers []string
 
-	conversionMemory *budget        // for the old message formats; nil: nothing is counted
-	principal        string         // that of the client's certificate; empty: it has none
-	direct           *Direct        // nil: the listener has accepted the client
-	nonce            func() string  // nil: the stage's random numbers
-	policy           *access.Policy // nil: there is no authorizer
+	// notify sends the actor a message from any goroutine. It is needed with Memory.
+	notify func(msg any)
+
+	principal string         // that of the client's certificate; empty: it has none
+	direct    *Direct        // nil: the listener has accepted the client
+	nonce     func() string  // nil: the stage's random numbers
+	policy    *access.Policy // nil: there is no authorizer
 }
 
 // Metrics counts what clients do. Its methods are called from several goroutines and must not

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -27,6 +28,8 @@ type output struct {
 	sent       int // bytes of the first response that are written already
 	tryBytes   []byte
 	tryWritten int
+	// writes counts the writes that the goroutine has begun.
+	writes atomic.Int64
 }
 
 const (
@@ -52,11 +55,17 @@ func (s *socket) Respond(a *Response) {
 	}
 	s.unwritten++
 	o.queue = append(o.queue, a)
-	if o.writing || len(o.queue) == 1 && o.writeInline(a) {
+	if !o.writing && len(o.queue) == 1 && o.writeInline(a) {
 		return
 	}
-	o.writing = true
-	go o.write()
+	if a.holdsUpOthers {
+		a.finished = make(chan struct{})
+		go o.watchReader(a.reservation, a.finished)
+	}
+	if !o.writing {
+		o.writing = true
+		go o.write()
+	}
 }
 
 // writeInline writes a response if the socket takes it at once.
@@ -177,7 +186,7 @@ func (o *output) sendBatch(batch []*Response) error {
 		o.sent = 0
 		for i := range a.Slices {
 			cut := &a.Slices[i]
-			if err := g.add(a.Bytes[at:cut.At]); err != nil {
+			if err := g.addInChunks(a.Bytes[at:cut.At]); err != nil {
 				return err
 			}
 			at = cut.At
@@ -194,7 +203,7 @@ func (o *output) sendBatch(batch []*Response) error {
 				return err
 			}
 		}
-		if err := g.add(a.Bytes[at:]); err != nil {
+		if err := g.addInChunks(a.Bytes[at:]); err != nil {
 			return err
 		}
 	}
@@ -231,15 +240,20 @@ func (g *vectoredWrite) add(b []byte) error {
 	return nil
 }
 
-// addSlice reads a slice into memory, unless it is there. Each chunk has a deadline of its own.
+// addInChunks adds bytes so that each chunk has a deadline of its own.
+func (g *vectoredWrite) addInChunks(b []byte) error {
+	for chunk := range slices.Chunk(b, vectoredWriteBytes) {
+		if err := g.add(chunk); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addSlice reads a slice into memory, unless it is there.
 func (g *vectoredWrite) addSlice(s *logview.Slice) error {
 	if memory, ok := s.File.(*logview.Memory); ok {
-		for chunk := range slices.Chunk(memory.Bytes()[s.Position:][:s.Bytes], vectoredWriteBytes) {
-			if err := g.add(chunk); err != nil {
-				return err
-			}
-		}
-		return nil
+		return g.addInChunks(memory.Bytes()[s.Position:][:s.Bytes])
 	}
 	for at := 0; at < s.Bytes; {
 		if g.copies == nil {
@@ -289,23 +303,24 @@ func (g *vectoredWrite) recycle() {
 // client that reads nothing keeps it for Limits.Stall, so it is small if many are in use.
 func (o *output) takeCopyBuffer(size int) []byte {
 	share := o.listener.opts.Memory.responses
-	if share.used.Load() >= share.max {
+	if share.Bytes() >= share.BytesMax() {
 		size = scarceCopyBytes
 	}
 	b := bufpool.Get(size)
-	share.used.Add(int64(cap(b)))
+	share.Add(int64(cap(b)))
 	return b
 }
 
 func (o *output) returnCopyBuffer(b []byte) {
 	if b != nil {
-		o.listener.opts.Memory.responses.release(int64(cap(b)))
+		o.listener.opts.Memory.responses.Release(int64(cap(b)))
 		bufpool.Put(b)
 	}
 }
 
 // setWriteDeadline has the next write fail if the client reads nothing for Limits.Stall.
 func (o *output) setWriteDeadline() error {
+	o.writes.Add(1)
 	return o.conn.SetWriteDeadline(time.Now().Add(o.listener.limits.Stall))
 }
 

@@ -47,12 +47,13 @@ type produce struct {
 	topics     []producedTopic
 	partitions []producedPartition
 	appends    []message.Append
-	trace      message.Trace
-	endSpan    func(at time.Time)
+	// reservations has the memory of each partition's new batch; nil if none is rewritten.
+	reservations []reservation
+	trace        message.Trace
+	endSpan      func(at time.Time)
 
-	validating int  // batches that are being read off the actor, or wait for the registry
-	memoryHeld bool // at least one partition has taken memory from Options.Memory
-	unanswered int  // partitions whose answer has not arrived
+	validating int // batches that are being read off the actor, or wait for the registry
+	unanswered int // partitions whose answer has not arrived
 }
 
 // producedTopic is a topic of the request. The next partitionCount elements of produce.partitions
@@ -67,13 +68,12 @@ type producedTopic struct {
 
 // producedPartition is one partition's batch, and later its result.
 type producedPartition struct {
-	index     int32
-	expired   bool // retention may delete the batch at once
-	records   []byte
-	heldBytes int64 // memory taken for a batch that is rewritten
-	id        message.PartitionID
-	result    message.Appended
-	topic     *producedTopic
+	index   int32
+	expired bool // retention may delete the batch at once
+	records []byte
+	id      message.PartitionID
+	result  message.Appended
+	topic   *producedTopic
 	// header is a copy, since the partition changes the batch.
 	header    [record.HeaderSize]byte
 	hasHeader bool
@@ -286,58 +286,55 @@ func (p *produce) checkMetadata(t *producedTopic, part *producedPartition, now t
 
 // offloadValidation reads a batch off the actor, once there is memory for what it becomes. No later
 // request starts until that is done, because appends keep the order of requests.
-func (p *produce) offloadValidation(c stage.Context, at int, r batchValidation) {
-	if r.mayNeedRewrite() && !r.hasMemory {
-		r.hasMemory = p.holdMemory(at, int64(r.maxBytes))
-		if !r.hasMemory {
-			c.After(memoryBackoff, &retryValidation{p, at, r})
+func (p *produce) offloadValidation(c stage.Context, at int, v batchValidation) {
+	bytes, m := v.rewriteBytes(), p.r.conn.opts.Memory
+	v.hasMemory = bytes > 0
+	if v.hasMemory && m != nil {
+		if h := p.newReservation(at); !h.tryAcquire(m.batches, bytes) {
+			p.awaitMemory(at, bytes, v)
 			return
 		}
 	}
-	id := c.Offload(readRecordsCost(len(r.batch)+len(r.messageSet)), func() any {
-		refusal := r.validate()
-		return &validatedBatch{r, refusal}
+	p.startValidation(c, at, v)
+}
+
+func (p *produce) awaitMemory(at int, bytes int64, v batchValidation) {
+	k := p.r.conn
+	p.reservations[at].await(k, k.opts.Memory.batches, bytes, func(c stage.Context) {
+		p.startValidation(c, at, v)
+	})
+}
+
+func (p *produce) startValidation(c stage.Context, at int, v batchValidation) {
+	id := c.Offload(readRecordsCost(len(v.batch)+len(v.messageSet)), func() any {
+		refusal := v.validate()
+		return &validatedBatch{v, refusal}
 	})
 	p.r.conn.onAnswer(id, (*awaitingValidation)(p), at)
 }
 
-// retryValidation is the actor's message to itself about a batch that waits for memory.
-type retryValidation struct {
-	p  *produce
-	at int
-	batchValidation
-}
-
-// holdMemory takes memory for a batch that is rewritten. It returns false if there is none now.
-func (p *produce) holdMemory(at int, bytes int64) bool {
-	m := p.r.conn.opts.Memory
-	if m == nil {
-		return true
-	}
-	if !m.batches.tryAcquire(bytes) {
-		return false
-	}
-	p.partitions[at].heldBytes = bytes
-	if !p.memoryHeld { // the memory is returned with the frame, whatever becomes of the request
-		p.memoryHeld = true
+// newReservation returns the empty reservation of a batch. It is released with the frame, whatever
+// becomes of the request.
+func (p *produce) newReservation(at int) *reservation {
+	if p.reservations == nil {
+		p.reservations = make([]reservation, len(p.partitions))
 		done := p.r.frame.Done
 		p.r.frame.Done = func(reusable bool) {
-			for i := range p.partitions {
-				p.keepMemory(i, 0)
+			for i := range p.reservations {
+				p.reservations[i].release()
 			}
 			if done != nil {
 				done(reusable)
 			}
 		}
 	}
-	return true
+	return &p.reservations[at]
 }
 
 // keepMemory returns a batch's memory beyond the given number of bytes.
 func (p *produce) keepMemory(at int, bytes int64) {
-	if part := &p.partitions[at]; part.heldBytes > bytes {
-		p.r.conn.opts.Memory.batches.release(part.heldBytes - bytes)
-		part.heldBytes = bytes
+	if p.reservations != nil {
+		p.reservations[at].keep(bytes)
 	}
 }
 

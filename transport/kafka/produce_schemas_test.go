@@ -102,8 +102,8 @@ func TestInvalidBatchesShareASync(t *testing.T) {
 			t.Errorf("response %d: %+v", i, p)
 		}
 	}
-	if len(h.asks) > 0 || h.refused[validation.Invalid] != 12 || h.memory.batches.used.Load() != 0 {
-		t.Errorf("%d requests are open, %v refused, %d bytes held", len(h.asks), h.refused, h.memory.batches.used.Load())
+	if len(h.asks) > 0 || h.refused[validation.Invalid] != 12 || h.memory.batches.Bytes() != 0 {
+		t.Errorf("%d requests are open, %v refused, %d bytes held", len(h.asks), h.refused, h.memory.batches.Bytes())
 	}
 }
 

@@ -77,14 +77,14 @@ func TestPacedFetchKeepsItsTurnAndHoldsNoMemory(t *testing.T) {
 	h.sleep(remoteWait/2 - 1)
 	h.silent()
 	h.sleep(ahead*turnLength - remoteWait/2)
-	if got := h.fetchedPartitions()[0]; got.ErrorCode != 0 || len(got.RecordBatches) > 0 || memory.remote.used.Load() != 0 {
+	if got := h.fetchedPartitions()[0]; got.ErrorCode != 0 || len(got.RecordBatches) > 0 || memory.remote.Bytes() != 0 {
 		t.Fatalf("%+v", got)
 	}
 	h.ask(q, 12, 1)
 	h.remoteAsks(0)
 	h.sleep(1)
 	h.answer(h.remoteAsks(1)[0], remoteBatch())
-	if got := h.fetchedPartitions()[0]; len(got.RecordBatches) == 0 || memory.remote.used.Load() != 0 {
+	if got := h.fetchedPartitions()[0]; len(got.RecordBatches) == 0 || memory.remote.Bytes() != 0 {
 		t.Errorf("%+v", got)
 	}
 }

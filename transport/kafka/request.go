@@ -48,6 +48,9 @@ type Request struct {
 	// deliveries are the jobs in the response to a ShareFetch.
 	deliveries []shareDelivery
 
+	// memory is for building the response; nil if it needs none.
+	memory *reservation
+
 	completed   bool
 	frameInUse  bool // an actor may still read the frame's bytes
 	response    *Response
@@ -127,6 +130,7 @@ func (r *Request) Respond(c stage.Context, resp kmsg.Response) {
 		r.Refuse(c, errLongString)
 		return
 	}
+	r.countResponse(a)
 	r.endResponse(c, a)
 }
 

@@ -27,8 +27,12 @@ type Sessions struct {
 // off.
 func NewSessions(slots int) *Sessions { return &Sessions{slots: session.Slots{Max: slots}} }
 
-// LimitMemory bounds what connections keep of their partitions. It is called before they begin.
-func (s *Sessions) LimitMemory(bytes int64) { s.bytesMax = bytes }
+// LimitMemory bounds what connections keep of their partitions. They keep what they have.
+func (s *Sessions) LimitMemory(bytes int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.bytesMax = bytes
+}
 
 // resize changes what a connection holds, unless that exceeds the limit.
 func (s *Sessions) resize(from, to int64) bool {

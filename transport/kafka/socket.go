@@ -45,6 +45,9 @@ type socket struct {
 	// ended is closed with the connection.
 	ended chan struct{}
 
+	// frames counts the requests that were read. It belongs to the reading goroutine.
+	frames frameCounts
+
 	input  input
 	output output
 
@@ -54,6 +57,7 @@ type socket struct {
 	bytes     int       // of the requests in flight
 	counted   int       // the part of bytes that has arrived and that the intake counts
 	unwritten int       // responses that are not written yet
+	permit    readPermit
 	closed    bool
 	// memoryReleased is set once the connection's memory is returned. Requests that finish later
 	// return none.
@@ -104,6 +108,7 @@ func (s *socket) run() {
 		stop := opts.TLS.Watch(encrypted, s.closeNow)
 		defer stop()
 	}
+	opts.notify = func(msg any) { s.listener.stage.Send(s.address, msg) }
 	spawned := s.listener.stage.Spawn(s.address, NewConnection(s, opts))
 	err = s.readFrames()
 	s.input.releaseBuffer()
@@ -167,6 +172,7 @@ func (s *socket) readFrames() error {
 			loginDone()
 			return err
 		}
+		s.frames.add(body)
 		processors.noteRequest(size)
 		pass := stage.Stage.Deliver
 		if len(s.input.buffer) > 0 { // requests that have arrived together are handled together
@@ -205,13 +211,21 @@ func (s *socket) readRequest(size int) (body []byte, counted int, err error) {
 
 // admitRequest waits until the connection may have one more request. It returns the bytes of all
 // its requests with that one.
+//
+// It cannot see meanwhile whether the client has left. So a pause without a request in flight, as
+// for a quota, counts as idle time.
 func (s *socket) admitRequest(size int) (held int, isOpen bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	limits := &s.listener.limits
-	for !s.closed && s.inFlight+s.unwritten > 0 &&
-		(s.inFlight+s.unwritten >= limits.ConnectionRequests || s.bytes+size > limits.ConnectionBytes) {
+	var idle *time.Timer
+	for !s.closed && !s.mayRead(size) {
+		if idle == nil && s.inFlight == 0 && s.permit.mode == readNothing {
+			idle = time.AfterFunc(s.listener.limits.Idle, s.closeNow)
+		}
 		s.change.Wait()
+	}
+	if idle != nil {
+		idle.Stop()
 	}
 	if s.closed {
 		return 0, false
@@ -219,6 +233,15 @@ func (s *socket) admitRequest(size int) (held int, isOpen bool) {
 	s.inFlight++
 	s.bytes += size
 	return s.bytes, true
+}
+
+// mayRead needs the lock.
+func (s *socket) mayRead(size int) bool {
+	if s.bytes+size > headBytes && !s.permit.allows(&s.frames) {
+		return false
+	}
+	limits, open := &s.listener.limits, s.inFlight+s.unwritten
+	return open == 0 || (open < limits.ConnectionRequests && s.bytes+size <= limits.ConnectionBytes)
 }
 
 // requestDone ends what readRequest began.

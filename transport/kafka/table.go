@@ -193,6 +193,6 @@ func decoded[Q any, P interface {
 			r.Refuse(c, fmt.Errorf("the body cannot be decoded: %w", err))
 			return
 		}
-		handle(c, r, q)
+		r.withResponseMemory(c, q, func(c stage.Context) { handle(c, r, q) })
 	}
 }

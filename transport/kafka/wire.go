@@ -48,6 +48,9 @@ type Response struct {
 	Slices []EmbeddedSlice
 
 	reservation reservation // memory that the response holds until Finish
+	// holdsUpOthers is set if requests can wait for that memory.
+	holdsUpOthers bool
+	finished      chan struct{} // closed by Finish; nil if nobody watches the response
 }
 
 // EmbeddedSlice is a slice of a log that belongs before Bytes[At]. A response has them in ascending
@@ -72,5 +75,8 @@ func (a *Response) Finish() {
 		a.Slices[i].Slice.Release()
 	}
 	a.reservation.release()
+	if a.finished != nil {
+		close(a.finished)
+	}
 	recycle(a)
 }
