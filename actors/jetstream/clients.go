@@ -90,7 +90,7 @@ func (s *Stream) respondAfterDeliveries(c stage.Context, q *apiRequest, r *consu
 		}
 		s.reader.queue(owner, 0, respond)
 	}
-	if slices.ContainsFunc(r.counted, func(k *consumer.Consumer) bool { return k.UnsavedTurns > 0 }) {
+	if slices.ContainsFunc(r.counted, func(k *consumer.Consumer) bool { return k.UnsavedCost > 0 }) {
 		s.save(c, afterOutputs)
 		return
 	}

@@ -142,9 +142,13 @@ func (cs *consumers) deliverNext(c stage.Context, k *consumer.Consumer, now time
 		return nil, nil
 	}
 	if isSaved(k) && retention == server.WorkQueuePolicy {
-		k.UnsavedTurns++
+		cost := 0
+		for i := range all {
+			cost += all[i].Cost
+		}
+		k.UnsavedCost += cost
 		return func(stage.Context) {
-			k.UnsavedTurns--
+			k.UnsavedCost -= cost
 			cs.reader.deliver(k, all)
 		}, nil
 	}

@@ -35,7 +35,7 @@ type routeProgress struct {
 // isFull reports whether clients have more than their budget. It checks them first if so much was
 // sent that they might.
 func (r *readers) isFull() bool {
-	if r.unchecked.Load() >= int64(r.budget/8) {
+	if r.unchecked.Load() >= int64(r.budget()/8) {
 		r.checkNow()
 	}
 	return r.exceeded.Load()
@@ -93,7 +93,7 @@ func (r *readers) watchCopies(done <-chan struct{}) {
 
 // checkForwarding notes how much waits for the bridge and for routes. The caller holds the mutex.
 func (r *readers) checkForwarding(now time.Time) {
-	limit, total := memory.Shrink(min(r.budget/4, forwardingMax), memory.IsExceeded()), int(r.inner.Load())
+	limit, total := memory.Shrink(min(r.budget()/4, forwardingMax), memory.IsExceeded()), int(r.inner.Load())
 	if has := total > limit; has != r.hasBacklog {
 		r.hasBacklog = has
 		r.setSlow(congestedFilter, has)
@@ -119,9 +119,9 @@ func (r *readers) checkForwarding(now time.Time) {
 	r.congested.Store(moving > limit)
 }
 
-// awaitReaders delays deliveries while clients have more than their budget, until an answer waits.
+// awaitReaders delays deliveries while clients have no room for them, until an answer waits.
 func (c *connection) awaitReaders() {
-	for b := c.bridge; b.readers.isFull() && !c.isClosed(); time.Sleep(roomPoll) {
+	for b := c.bridge; (b.readers.isFull() || b.readers.crowded.Load()) && !c.isClosed(); time.Sleep(roomPoll) {
 		b.mu.Lock()
 		hasAnswers := len(c.out.answers) > 0
 		b.mu.Unlock()

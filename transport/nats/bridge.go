@@ -40,7 +40,7 @@ type bridge struct {
 	// bypassedIn and bypassedOut count the messages that the server has not seen.
 	bypassedIn, bypassedOut trafficCounter
 	// queueBytes is how many bytes of published messages may wait for the disk.
-	queueBytes int
+	queueBytes atomic.Int64
 	// skipped counts the messages of streams that were not sent to a client.
 	skipped atomic.Uint64
 	// running are the goroutines that replace a closed connection and watch the readers, until
@@ -102,7 +102,8 @@ func newBridge(st stage.Stage, log *slog.Logger, mayReceive func(string) bool) *
 	b.readers.setSlow = b.setSlow
 	b.readers.isAnyCongested = func() bool { return b.subscribers.isSlow(congestedFilter) }
 	b.addresses.entries = map[message.NodeID]*addressEntry{}
-	b.limitMemory(&Options{})
+	b.payloads = newPayloads(0)
+	b.limitMemory(0)
 	b.conn = newConnection(b)
 	return b
 }

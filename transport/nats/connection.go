@@ -126,7 +126,7 @@ func (c *connection) refill(wait bool) bool {
 	if c.out.empty() || c.isClosed() {
 		return false
 	}
-	c.out.isPaused = c.bridge.readers.exceeded.Load()
+	c.out.isPaused = c.bridge.readers.holdsDeliveries()
 	c.encoder.refill(&c.out)
 	c.yields = c.out.isPaused
 	for i := range c.encoder.taken {

@@ -118,7 +118,7 @@ func (g *gate) continuePayload(read, missing int, number uint64) {
 		p.missing = missing
 	case read == p.missing:
 		p.isComplete.Store(true)
-		if p.bytes > readers.budget {
+		if p.bytes > readers.budget() {
 			go readers.watchCopies(p.released)
 		}
 	default:

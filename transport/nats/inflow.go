@@ -96,7 +96,7 @@ func (b *bridge) updateInflow(owner message.Address) (mustAsk bool) {
 	if len(filters) == 0 && f.asked == 0 {
 		delete(b.inflows, owner)
 	}
-	window := b.queueBytes / windowDivisor / max(b.askedStreams, 1)
+	window := int(b.queueBytes.Load()) / windowDivisor / max(b.askedStreams, 1)
 	if f.asked+f.later < min(max(window, windowMin), windowMax) {
 		filters = nil
 	}

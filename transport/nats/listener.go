@@ -103,7 +103,8 @@ func New(o Options, st stage.Stage) (*Listener, error) {
 	m := newMetadata(&o.Security, o.Node, st)
 	l := &Listener{opts: o, host: host, port: port, leaf: leaf, metadata: m, bridge: newBridge(st, o.Log, m.mayReceive),
 		user: randomText(), password: randomText(), name: fmt.Sprintf("troupe-%d-%s", o.Node, randomText()[:8])}
-	l.bridge.limitMemory(&o)
+	l.bridge.limitMemory(o.MemoryBytes)
+	l.bridge.subscribers.setPrefixes(&o.Cluster)
 	l.bridge.rules = m.rules
 	l.bridge.metadata = m
 	l.bridge.hasInterest = l.Has

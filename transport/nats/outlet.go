@@ -166,8 +166,7 @@ func (o *outlet) writeQueue() {
 	if !o.closed.Load() {
 		// A closed socket fails in the write.
 		_ = o.conn.SetWriteDeadline(time.Now().Add(server.DEFAULT_FLUSH_DEADLINE))
-		buffers := net.Buffers(slices.Clone(chunks))
-		_, err = buffers.WriteTo(o.conn)
+		chunks, err = o.writeChunks(chunks)
 		err = errors.Join(err, o.conn.SetWriteDeadline(time.Time{}))
 	}
 	var failure net.Error
@@ -177,6 +176,27 @@ func (o *outlet) writeQueue() {
 	if err != nil {
 		o.abort()
 	}
+	o.free(chunks)
+}
+
+// writeChunksMax is how many chunks one write takes.
+const writeChunksMax = 8
+
+// writeChunks frees chunks as it writes them, so that a client which reads does not look stalled.
+// It returns the rest.
+func (o *outlet) writeChunks(chunks [][]byte) (rest [][]byte, err error) {
+	for len(chunks) > 0 && err == nil {
+		n := min(len(chunks), writeChunksMax)
+		buffers := net.Buffers(slices.Clone(chunks[:n]))
+		_, err = buffers.WriteTo(o.conn)
+		o.free(chunks[:n])
+		clear(chunks[:n])
+		chunks = chunks[n:]
+	}
+	return chunks, err
+}
+
+func (o *outlet) free(chunks [][]byte) {
 	for _, chunk := range chunks {
 		o.pending.Add(-int64(len(chunk)))
 		bufpool.Put(chunk)

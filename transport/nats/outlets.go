@@ -51,6 +51,8 @@ type localClient struct {
 	// watchesAPI is set once the client has subscribed to JetStream's own subjects. Responses must
 	// not overtake the requests that it gets from the server.
 	watchesAPI bool
+	// isPaced is set once a consumer has delivered to one of the client's own filters.
+	isPaced bool
 	// removed is set once the gate has closed.
 	removed bool
 	byID    map[string]*localSubscription
@@ -240,6 +242,7 @@ func (c *connection) divert(taken []outgoing) (total Traffic) {
 		}
 		to := o.messages[0].Subject
 		if s := find.soleSubscriber(to); s != nil && len(o.queues) == 0 && s.client.mayBypass() {
+			s.noteMessage(&o.messages[0])
 			added := s.client.add(s.id, o.messages)
 			o.messages = o.messages[added.Messages:]
 			s.bypassed += int(added.Messages)
@@ -250,7 +253,7 @@ func (c *connection) divert(taken []outgoing) (total Traffic) {
 			}
 		}
 		if len(o.messages) > 0 {
-			c.pass(to)
+			c.pass(&o.messages[0])
 		}
 	}
 	c.bridge.bypassedOut.add(total)
@@ -263,12 +266,15 @@ func (c *connection) divert(taken []outgoing) (total Traffic) {
 }
 
 // pass notes that the server gets a message, which later ones must not overtake.
-func (c *connection) pass(to string) {
-	t := &c.bridge.outlets
+func (c *connection) pass(m *message.NATSMessage) {
+	t, to := &c.bridge.outlets, m.Subject
 	if t.passed != t.take && c.account.SubscriptionInterest(to) { // most advisories have no subscriber
 		t.passed = t.take
 	}
-	t.filters.Visit(to, func(s *localSubscription) { s.client.passed = t.take })
+	t.filters.Visit(to, func(s *localSubscription) {
+		s.client.passed = t.take
+		s.noteMessage(m)
+	})
 	if len(t.unparsed) < unparsedMax {
 		t.unparsed = append(t.unparsed, to)
 	}
@@ -326,25 +332,26 @@ func isWord(token string) bool {
 	return token != ""
 }
 
-// connections returns what list does, with the bytes in outlets added to those that are pending. It
-// also notes for which clients the server has written everything.
-func (t *outlets) connections(list func() []*server.ConnInfo) []*server.ConnInfo {
+// connections is readerPort.connections: it adds the bytes in outlets to the pending ones of list.
+// It also notes for which clients the server has written everything.
+func (t *outlets) connections(list func() []*server.ConnInfo) (all []*server.ConnInfo, paced map[uint64]bool) {
 	t.mu.Lock()
 	parsed := t.parsed
 	t.mu.Unlock()
-	all := list()
+	all = list()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	byAddress := map[string][]*localClient{}
 	for k := range t.clients {
-		if k.pending.Load() > 0 || k.plain && !k.mayBypass() {
+		if k.pending.Load() > 0 || ((k.plain || k.isPaced) && !k.mayBypass()) {
 			address := k.gate.RemoteAddr().String()
 			byAddress[address] = append(byAddress[address], k)
 		}
 	}
 	if len(byAddress) == 0 {
-		return all
+		return all, nil
 	}
+	paced = map[uint64]bool{}
 	// Connections to different ports can have the same remote address.
 	drained := map[*localClient]bool{}
 	for _, c := range all {
@@ -353,6 +360,7 @@ func (t *outlets) connections(list func() []*server.ConnInfo) []*server.ConnInfo
 			before, seen := drained[k]
 			drained[k] = empty && (before || !seen)
 			c.Pending += int(k.pending.Load())
+			paced[c.Cid] = paced[c.Cid] || k.isPaced
 		}
 	}
 	for k, empty := range drained {
@@ -360,7 +368,7 @@ func (t *outlets) connections(list func() []*server.ConnInfo) []*server.ConnInfo
 			k.drained = max(k.drained, parsed)
 		}
 	}
-	return all
+	return all, paced
 }
 
 // awaitWritten returns when all outlets are empty, or at the deadline.

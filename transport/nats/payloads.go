@@ -30,7 +30,7 @@ type payloads struct {
 
 // payloadRoom is a semaphore for one kind of payloads.
 type payloadRoom struct {
-	size int
+	size atomic.Int64
 	// isExceeded reports whether the room has to shrink.
 	isExceeded func() bool
 	// waits counts the payloads that were not admitted at once.
@@ -48,8 +48,15 @@ type payloadWaiter struct {
 }
 
 func newPayloads(budget int) *payloads {
-	return &payloads{usual: payloadRoom{size: budget / 2, isExceeded: memory.IsExceeded},
-		large: payloadRoom{size: budget / 2, isExceeded: memory.IsExceeded}}
+	p := &payloads{usual: payloadRoom{isExceeded: memory.IsExceeded}, large: payloadRoom{isExceeded: memory.IsExceeded}}
+	p.resize(budget)
+	return p
+}
+
+func (p *payloads) resize(budget int) {
+	for _, r := range []*payloadRoom{&p.usual, &p.large} {
+		r.change(func() { r.size.Store(int64(budget / 2)) })
+	}
 }
 
 func (p *payloads) roomFor(size int) *payloadRoom {
@@ -66,7 +73,7 @@ func (p *payloads) admit(ctx context.Context, size, copies int) (release func(),
 		return func() {}, nil
 	}
 	r := p.roomFor(size)
-	w := &payloadWaiter{bytes: int(min(int64(size)*int64(copies), int64(r.size))), admitted: make(chan struct{})}
+	w := &payloadWaiter{bytes: int(min(int64(size)*int64(copies), r.size.Load())), admitted: make(chan struct{})}
 	r.change(func() { r.waiting = append(r.waiting, w) })
 	release = func() {
 		r.change(func() {
@@ -97,7 +104,7 @@ func (r *payloadRoom) change(do func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	do()
-	size := memory.Shrink(r.size, r.isExceeded())
+	size := memory.Shrink(int(r.size.Load()), r.isExceeded())
 	for len(r.waiting) > 0 && (r.used == 0 || r.used+r.waiting[0].bytes <= size) {
 		r.used += r.waiting[0].bytes
 		close(r.waiting[0].admitted)

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"math"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,8 +22,8 @@ import (
 // has its share. If all clients exceed the budget nevertheless, streams and publishers pause, and
 // then the slowest clients are disconnected.
 type readers struct {
-	budget int
-	log    *slog.Logger
+	budgetBytes atomic.Int64
+	log         *slog.Logger
 	// setSlow reports that a filter belongs to a slow reader, or does so no more.
 	setSlow func(filter string, slow bool)
 	// isAnyCongested reports whether any node has reported congestedFilter.
@@ -33,7 +32,9 @@ type readers struct {
 	// unchecked is what the bridge and publishers have sent since the last check.
 	unchecked atomic.Int64
 	// exceeded is set while the clients have more than the budget.
-	exceeded     atomic.Bool
+	exceeded atomic.Bool
+	// crowded is set while the paced clients have three quarters of it.
+	crowded      atomic.Bool
 	disconnected atomic.Uint64
 	// fullChecks counts the checks at which the clients had more than the budget.
 	fullChecks atomic.Int64
@@ -58,8 +59,8 @@ type readers struct {
 	routes map[uint64]routeProgress
 	// backlogs has the clients for which bytes have waited at the last check.
 	backlogs map[readerID]backlog
-	// exceededAt is when exceeded was set.
-	exceededAt time.Time
+	// exceededAt and crowdedAt are when exceeded and crowded were set.
+	exceededAt, crowdedAt time.Time
 	// notBefore keeps the checks of many clients to a tenth of a processor.
 	notBefore time.Time
 	warned    time.Time
@@ -76,14 +77,15 @@ type readerPort struct {
 	outlets *outlets
 }
 
-// connections returns all connections, each with the bytes that wait for it.
-func (p *readerPort) connections() []*server.ConnInfo {
+// connections returns all connections, each with the bytes that wait for it. paced has the ids of
+// the paced ones among them for which bytes wait.
+func (p *readerPort) connections() (all []*server.ConnInfo, paced map[uint64]bool) {
 	list := func() []*server.ConnInfo {
 		all, _ := p.server.Connz(&server.ConnzOptions{Limit: math.MaxInt32}) // only invalid options fail
 		return all.Conns
 	}
 	if p.outlets == nil {
-		return list()
+		return list(), nil
 	}
 	return p.outlets.connections(list)
 }
@@ -91,7 +93,8 @@ func (p *readerPort) connections() []*server.ConnInfo {
 // reader is a connection of a port.
 type reader struct {
 	*server.ConnInfo
-	port *readerPort
+	port    *readerPort
+	isPaced bool
 	// harm is set by sortByHarm.
 	harm int64
 }
@@ -121,8 +124,10 @@ const (
 	slowFiltersMax = 1024
 )
 
+func (r *readers) budget() int { return int(r.budgetBytes.Load()) }
+
 // share is how many bytes may wait for one client.
-func (r *readers) share() int { return min(r.budget/16, readersShareMax) }
+func (r *readers) share() int { return min(r.budget()/16, readersShareMax) }
 
 func (r *readers) addPort(p *readerPort) {
 	r.mu.Lock()
@@ -175,7 +180,7 @@ func sentBytes(s *server.Server) (bytes int) {
 func (r *readers) isWaiting() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.slow) > 0 || r.exceeded.Load() || r.congested.Load()
+	return len(r.slow) > 0 || r.holdsDeliveries() || r.congested.Load()
 }
 
 // check looks at all clients. It returns false if it is too early for that.
@@ -189,19 +194,20 @@ func (r *readers) check(now time.Time) bool {
 	clients, total := r.pending()
 	r.sortByHarm(clients, now)
 	r.checkForwarding(now)
-	if total > r.budget {
+	budget := r.budget()
+	if total > budget {
 		r.fullChecks.Add(1)
 	}
-	if total > r.budget && !r.exceeded.Load() {
+	if !r.exceeded.Load() {
 		r.exceededAt = now
 	}
-	if total > r.budget {
-		clients, total = r.disconnectSlowest(clients, total, now)
-	}
+	clients = r.limitOthers(r.limitPaced(clients, now), now)
+	paced, others := pendingOf(clients)
+	total = paced + others
 	r.unread.Store(int64(total))
-	r.exceeded.Store(total > r.budget)
+	r.exceeded.Store(total > budget)
 	share := r.share()
-	if total > memory.Shrink(r.budget/4, memory.IsExceeded()) {
+	if total > memory.Shrink(budget/4, memory.IsExceeded()) {
 		share /= 16
 	}
 	r.holdBack(slices.DeleteFunc(clients, func(c reader) bool { return c.Pending <= share }))
@@ -209,23 +215,31 @@ func (r *readers) check(now time.Time) bool {
 	return true
 }
 
-// disconnectSlowest frees half of the budget, and returns the clients that stay with their bytes.
+// limitOthers frees half of what the paced clients leave of the budget, if the others exceed that.
+// It returns the clients that stay.
 //
 // All streams pause while the budget is exceeded. So a client that has read nothing for
 // readersPatience gets no more of it: otherwise a series of such clients would stop the node.
-func (r *readers) disconnectSlowest(clients []reader, total int, now time.Time) ([]reader, int) {
-	isOverdue := total > 2*r.budget || now.Sub(r.exceededAt) > readersPatience
-	clients = slices.DeleteFunc(clients, func(c reader) bool {
-		hasStalled := now.Sub(r.backlogs[readerID{c.port, c.Cid}].since) > readersPatience
-		mayStay := !isOverdue && !hasStalled
-		if mayStay || total <= r.budget/2 {
+func (r *readers) limitOthers(clients []reader, now time.Time) []reader {
+	paced, others := pendingOf(clients)
+	room := max(r.budget()-paced, r.budget()/4)
+	if others <= room {
+		return clients
+	}
+	isOverdue := paced+others > 2*r.budget() || now.Sub(r.exceededAt) > readersPatience
+	return slices.DeleteFunc(clients, func(c reader) bool {
+		mustGo := isOverdue || r.hasStalled(c, now)
+		if c.isPaced || !mustGo || others <= room/2 {
 			return false
 		}
-		total -= c.Pending
+		others -= c.Pending
 		r.disconnect(c, now)
 		return true
 	})
-	return clients, total
+}
+
+func (r *readers) hasStalled(c reader, now time.Time) bool {
+	return now.Sub(r.backlogs[readerID{c.port, c.Cid}].since) > readersPatience
 }
 
 // sortByHarm puts the client first that has kept the most bytes for the longest time. So one that
@@ -250,9 +264,10 @@ func (r *readers) sortByHarm(clients []reader, now time.Time) {
 func (r *readers) pending() (clients []reader, total int) {
 	inner := 0
 	for _, p := range r.ports {
-		for _, c := range p.connections() {
+		all, paced := p.connections()
+		for _, c := range all {
 			if c.Pending > 0 && p.isReader(c) {
-				clients = append(clients, reader{ConnInfo: c, port: p})
+				clients = append(clients, reader{ConnInfo: c, port: p, isPaced: paced[c.Cid]})
 				total += c.Pending
 			} else {
 				inner += c.Pending
@@ -269,7 +284,7 @@ func (r *readers) disconnect(c reader, now time.Time) {
 	if now.Sub(r.warned) > warningInterval {
 		r.warned = now
 		r.log.Warn("NATS clients do not read their messages, and the slowest are disconnected: raise memory.limit.bytes if they should stay",
-			"remote", c.IP, "bytes", c.Pending, "budget", r.budget)
+			"remote", c.IP, "bytes", c.Pending, "budget", r.budget())
 	}
 }
 
@@ -294,9 +309,8 @@ func (r *readers) holdBack(clients []reader) {
 	r.slow = slow
 }
 
-// ownFilters returns the subscriptions of a client that are for nobody else's messages: single
-// subjects, and those below an inbox. So neither a client that watches all traffic nor one member
-// of a queue group holds others up.
+// ownFilters returns the subscriptions of a client that consumers wait for. Neither a client that
+// watches all traffic nor one member of a queue group holds others up.
 func (c reader) ownFilters() (filters []string) {
 	if c.NumSubs > slowFiltersMax {
 		return nil
@@ -306,11 +320,7 @@ func (c reader) ownFilters() (filters []string) {
 		return nil
 	}
 	for _, s := range one.Conns[0].SubsDetail {
-		inbox := strings.TrimSuffix(strings.TrimSuffix(s.Subject, ".*"), ".>")
-		if subject.Matches(congestedFilter, s.Subject) {
-			continue
-		}
-		if s.Queue == "" && subject.Literal(inbox) && (inbox == s.Subject || strings.Contains(inbox, ".")) {
+		if !subject.Matches(congestedFilter, s.Subject) && isOwnFilter(s.Subject, s.Queue) {
 			filters = append(filters, s.Subject)
 		}
 	}

@@ -81,7 +81,7 @@ func TestSlowReadersBeyondTheBudgetAreDisconnected(t *testing.T) {
 	fill(t, l, "news", func() bool { return l.bridge.readers.disconnected.Load() > 0 })
 	wait.Until(t, 30*time.Second, "the budget to hold", func() bool {
 		_, total := l.bridge.readers.pending()
-		return total <= l.bridge.readers.budget && !l.Backlogged()
+		return total <= l.bridge.readers.budget() && !l.Backlogged()
 	})
 	if _, err := conn.Request("greet.all", nil, 30*time.Second); err != nil || l.Counts().SlowConsumers == 0 {
 		t.Errorf("%d slow consumers; another client: %v", l.Counts().SlowConsumers, err)

@@ -237,7 +237,7 @@ func TestLongRunsNeedSpareMemory(t *testing.T) {
 		{1 << 30, 5000, runBytes}, {32 << 20, 16, runBytes},
 	} {
 		d := door{bridge: newBridge(nil, nil, nil), gates: map[*gate]struct{}{}}
-		d.bridge.readers.budget = c.budget
+		d.bridge.readers.budgetBytes.Store(int64(c.budget))
 		for range c.clients {
 			d.gates[&gate{}] = struct{}{}
 		}

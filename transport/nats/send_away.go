@@ -112,7 +112,8 @@ func (l *Listener) outsideClients() (clients []leaving.Client, disconnect map[ui
 	if l.leaf == nil {
 		return clients, disconnect
 	}
-	for _, c := range l.leaf.readers.connections() {
+	leaves, _ := l.leaf.readers.connections()
+	for _, c := range leaves {
 		if l.leaf.readers.isReader(c) {
 			clients = append(clients, leaving.Client{ID: leafIDs | c.Cid, Host: c.IP})
 			disconnect[leafIDs|c.Cid] = func() { l.leaf.readers.disconnect(c) }

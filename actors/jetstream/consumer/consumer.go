@@ -90,8 +90,8 @@ type Consumer struct {
 	// Readable reports whether a message can be sent now; nil: all can. The consumer waits at one that
 	// cannot, and does not count it as delivered.
 	Readable func(sequence uint64) bool
-	// UnsavedTurns counts the results of Deliver that the actor holds until they are stored.
-	UnsavedTurns int
+	// UnsavedCost is the cost of the deliveries that the actor holds until they are stored.
+	UnsavedCost int
 }
 
 // Position is a place in the sequence of a consumer's deliveries and the stream's sequence there.

@@ -27,7 +27,7 @@ type Delivery struct {
 // Deliver returns what can be sent now. interest reports whether anybody is subscribed to a
 // subject.
 func (k *Consumer) Deliver(now time.Time, interest func(string) bool) []Delivery {
-	t := turn{room: k.Room, limit: TurnCost}
+	t := turn{room: k.Room, unsaved: k.UnsavedCost, limit: TurnCost}
 	switch p := k.Config.PauseUntil; {
 	case p != nil && now.Before(*p):
 	case now.Before(k.notBefore):

@@ -23,6 +23,8 @@ type turn struct {
 	cost int
 	// room is Consumer.Room.
 	room func(string) int
+	// unsaved is Consumer.UnsavedCost.
+	unsaved int
 	// to is the last subject that had room, and limit the cost at which the turn ends.
 	to    string
 	limit int
@@ -38,13 +40,17 @@ const growth = 8
 // repliesMax limits the replies that share memory, since one of them keeps all.
 const repliesMax = 32 << 10
 
-// hasRoom reports whether the turn may deliver to a subject.
+// unsavedTurnsMax is how many full turns may wait until they are stored.
+const unsavedTurnsMax = 2
+
+// hasRoom reports whether the turn may deliver to a subject. The listener has not seen unsaved
+// deliveries, so they count here: otherwise a client would get its whole batch at once.
 func (t *turn) hasRoom(to string) bool {
 	if t.room == nil || to == t.to {
 		return true
 	}
 	room := t.room(to)
-	if room == 0 {
+	if t.unsaved >= unsavedTurnsMax*room {
 		t.slowReader = true
 		return false
 	}

@@ -36,3 +36,27 @@ func TestShortTurnsTakeLittleMemory(t *testing.T) {
 		t.Errorf("%d deliveries have room for %d", len(all), cap(all))
 	}
 }
+
+// A work queue holds deliveries until they are stored, and then sends them all at once.
+func TestUnsavedDeliveriesTakeTheClientsRoom(t *testing.T) {
+	k, _ := newConsumer(server.ConsumerConfig{AckPolicy: server.AckNone}, 5)
+	k.Room = func(string) int { return deliveryBytes }
+	k.Request(start, "x", []byte("5"), subscribed)
+	turns := func() string {
+		var all []Delivery
+		for range 5 {
+			for _, d := range k.Deliver(start, subscribed) {
+				k.UnsavedCost += d.Cost
+				all = append(all, d)
+			}
+		}
+		return show(all)
+	}
+	if got := turns(); got != "x:1 x:2" || k.Due(start).IsZero() {
+		t.Errorf("before a save it delivers %q, and looks again at %v", got, k.Due(start))
+	}
+	k.UnsavedCost = 0
+	if got := turns(); got != "x:3 x:4" {
+		t.Errorf("after a save it delivers %q", got)
+	}
+}
