@@ -35,8 +35,20 @@ func (n *Node) limitMemory(configured int64) {
 	}
 }
 
-// watchMemory samples the shares of memory until the node closes, and returns memory to the
-// operating system while the node is idle.
+// followContainer adapts the memory limit and its shares if the container has been resized.
+func (n *Node) followContainer() {
+	before := memory.Available()
+	if memory.Refresh() == before {
+		return
+	}
+	n.limitMemory(n.config.Layers().Number("memory.limit.bytes"))
+	n.memory.resize(memory.Limit())
+	n.log.Info("the memory of the machine or container has changed",
+		"available", memory.Available(), "limit", memory.Limit())
+}
+
+// watchMemory follows the container's limit and samples the shares of memory until the node closes.
+// It returns memory to the operating system while the node is idle.
 //
 // Go's runtime keeps what the next busy time would need, and lets garbage double the heap. An idle
 // broker should be small.
@@ -50,7 +62,11 @@ func (n *Node) watchMemory() {
 			return
 		case <-ticker.C:
 			n.memory.sample()
-			if !n.machine.inTest() && h.canRelease() {
+			if n.machine.inTest() {
+				continue
+			}
+			n.followContainer()
+			if h.canRelease() {
 				debug.FreeOSMemory()
 			}
 		}

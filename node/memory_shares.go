@@ -38,6 +38,8 @@ type memoryShares struct {
 	mu      sync.Mutex
 	sources []func() []shares.Use
 	samples map[*shares.Share]shareSample
+	// followers size their shares by the memory limit.
+	followers []func(limit int64)
 }
 
 // shareSample has the waits of a share at the last sample, and in how many samples they grew.
@@ -51,6 +53,23 @@ func (m *memoryShares) add(source func() []shares.Use) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.sources = append(m.sources, source)
+}
+
+// follow calls setLimit now, and whenever the memory limit changes.
+func (m *memoryShares) follow(setLimit func(limit int64)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.followers = append(m.followers, setLimit)
+	setLimit(memory.Limit())
+}
+
+// resize passes a new memory limit on.
+func (m *memoryShares) resize(limit int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, setLimit := range m.followers {
+		setLimit(limit)
+	}
 }
 
 // uses needs the lock.

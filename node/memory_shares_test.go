@@ -1,10 +1,12 @@
 package node
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/internal/memory"
 	"github.com/troupe-broker/troupe/internal/memory/shares"
 )
 
@@ -24,5 +26,15 @@ func TestAShareIsFullWhileClientsKeepWaiting(t *testing.T) {
 		if (s.FullFor > 0) != step.isFull || len(s.Holders) != 2 || s.Holders[1].Name != "open" {
 			t.Errorf("step %d: %+v", i, s)
 		}
+	}
+}
+
+func TestSharesGetTheLimitAndItsChanges(t *testing.T) {
+	var m memoryShares
+	var got []int64
+	m.follow(func(limit int64) { got = append(got, limit) })
+	m.resize(256 << 20)
+	if want := []int64{memory.Limit(), 256 << 20}; !slices.Equal(got, want) {
+		t.Errorf("the limits are %v, want %v", got, want)
 	}
 }

@@ -150,8 +150,11 @@ func (n *Node) start() error {
 		n.limitMemory(l.Number("memory.limit.bytes"))
 		raiseTimerSlack()
 	}
-	record.LimitMemory(shares.Decoders.Of(memory.Limit()))
 	n.usage = usage.New(l, memory.Limit())
+	n.memory.follow(func(limit int64) {
+		record.LimitMemory(shares.Decoders.Of(limit))
+		n.usage.Resize(l, limit)
+	})
 	n.memory.add(n.clientStateUses)
 	if all := n.renewables(); len(all) > 0 {
 		go n.renewCredentials(all)
@@ -396,6 +399,7 @@ func (n *Node) openListeners(cluster *clusterInfo) error {
 	if n.nats != nil {
 		n.nats.ShareDescriptors(limits.Connections)
 		n.memory.add(n.natsUses)
+		n.memory.follow(n.nats.LimitMemory)
 	}
 	limits.QueuedBytes = l.Share(shares.Requests, memory.Limit())
 	shared := kafka.Options{
@@ -403,7 +407,10 @@ func (n *Node) openListeners(cluster *clusterInfo) error {
 		Sessions: kafka.NewSessions(int(l.Number("max.incremental.fetch.session.cache.slots"))),
 		Memory:   kafka.NewMemory(limits.QueuedBytes, l.Share(shares.RemoteResponses, memory.Limit())),
 	}
-	shared.Sessions.LimitMemory(shares.FetchSessions.Of(memory.Limit()))
+	n.memory.follow(func(limit int64) {
+		shared.Memory.SetLimit(l, limit)
+		shared.Sessions.LimitMemory(shares.FetchSessions.Of(limit))
+	})
 	n.memory.add(shared.Memory.Uses)
 	n.memory.add(shared.Sessions.Uses)
 	shared.ConfiguredUsers = n.config.configuredUsers

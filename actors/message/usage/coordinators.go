@@ -9,10 +9,9 @@ import (
 // Nothing is evicted from that state. At the limit the client that floods may create no more, and
 // the others share a reserve of a quarter.
 type Coordinators struct {
+	mu    sync.Mutex
 	limit Limit
-
-	mu   sync.Mutex
-	size Size
+	size  Size
 	// reserveUsed is the growth above the limit. Loaded state does not count, so that other clients
 	// keep their reserve after a failover or an upgrade.
 	reserveUsed int64
@@ -26,7 +25,17 @@ func NewCoordinators(limit Limit) *Coordinators {
 }
 
 // Limit returns the bound.
-func (l *Coordinators) Limit() Limit { return l.limit }
+func (l *Coordinators) Limit() Limit {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.limit
+}
+
+func (l *Coordinators) setLimit(limit Limit) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.limit = limit
+}
 
 // Replace replaces the size of one coordinator. isLoaded is set for state that comes from the log.
 func (l *Coordinators) Replace(before, after Size, isLoaded bool) {

@@ -35,20 +35,34 @@ type Node struct {
 
 // New returns empty ledgers for a node with a memory limit; zero stands for 1 GiB.
 func New(l setting.Layers, memoryBytes int64) *Node {
-	memory := min(max(cmp.Or(memoryBytes, 1<<30), memoryMin), memoryMax)
-	limit := func(s *shares.Share) Limit {
-		return Limit{Setting: s.Setting, Bytes: min(l.Share(s, memory), 1<<50)}
-	}
+	memory := boundedMemory(memoryBytes)
 	return &Node{
-		Producers:        NewProducers(limit(shares.Producers), l.Millis("producer.id.protection.ms")),
-		Groups:           NewCoordinators(limit(shares.Groups)),
-		TransactionalIDs: NewCoordinators(limit(shares.TransactionalIDs)),
+		Producers:        NewProducers(limitOf(l, shares.Producers, memory), l.Millis("producer.id.protection.ms")),
+		Groups:           NewCoordinators(limitOf(l, shares.Groups, memory)),
+		TransactionalIDs: NewCoordinators(limitOf(l, shares.TransactionalIDs, memory)),
 		StreamIndexes:    shares.NewPool(shares.StreamIndexes, shares.StreamIndexes.Of(memory)),
 		QueueIndexes:     shares.NewPool(shares.QueueIndexes, shares.QueueIndexes.Of(memory)),
 		NATSUnacked:      shares.NewPool(shares.NATSUnacked, shares.NATSUnacked.Of(memory)),
 		Traffic:          NewTraffic(int(l.Number("http.usage.metrics.max"))),
 		ClosedLogs:       &ClosedLogs{},
 	}
+}
+
+// Resize follows a new memory limit. The ledger of producers keeps its size, because a smaller one
+// would evict producers that are in use.
+func (n *Node) Resize(l setting.Layers, memoryBytes int64) {
+	memory := boundedMemory(memoryBytes)
+	n.Groups.setLimit(limitOf(l, shares.Groups, memory))
+	n.TransactionalIDs.setLimit(limitOf(l, shares.TransactionalIDs, memory))
+	n.StreamIndexes.Resize(shares.StreamIndexes.Of(memory))
+	n.QueueIndexes.Resize(shares.QueueIndexes.Of(memory))
+	n.NATSUnacked.Resize(shares.NATSUnacked.Of(memory))
+}
+
+func boundedMemory(bytes int64) int64 { return min(max(cmp.Or(bytes, 1<<30), memoryMin), memoryMax) }
+
+func limitOf(l setting.Layers, s *shares.Share, memory int64) Limit {
+	return Limit{Setting: s.Setting, Bytes: min(l.Share(s, memory), 1<<50)}
 }
 
 // Limit is the bound of one kind of state, with the name of its setting.
