@@ -25,8 +25,8 @@ var (
 		Setting: "remote.storage.cache.bytes",
 		Holds:   "records that were read from the object store", WhenFull: "the oldest are dropped"})
 	StreamIndexes = ofNode(Share{Name: "stream_indexes", Divisor: 4,
-		Holds:    "the subjects, message IDs and indexes of JetStream streams",
-		WhenFull: "they move to files, and new message IDs may get error 10167 (429)"})
+		Holds:    "the subjects, message IDs, schedules, TTLs and indexes of JetStream streams",
+		WhenFull: "indexes move to files, and new message IDs, schedules and TTLs may get error 10167 (429)"})
 	QueueIndexes = ofNode(Share{Name: "queue_indexes", Divisor: 8,
 		Holds: "the priorities, times and keys of queued records", WhenFull: "later records wait"})
 	BatchIndexes = ofNode(Share{Name: "batch_indexes", Divisor: 32, Max: 64 * mib,
