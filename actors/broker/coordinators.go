@@ -46,7 +46,8 @@ func (b *Broker) stopCoordinator(c stage.Context, id message.PartitionID, reassi
 }
 
 // sendTopicsChanged sends the coordinators the topics that were deleted since an earlier image, and
-// those that are new or have more partitions. New settings of groups are a reason to send, too.
+// those that are new or have more partitions. A message without names follows if groups have new
+// settings, or may have.
 func (b *Broker) sendTopicsChanged(c stage.Context, before *image.Image, changes []image.Change, known bool) {
 	if len(b.coordinators) == 0 || before == nil {
 		return
@@ -74,12 +75,15 @@ func (b *Broker) sendTopicsChanged(c stage.Context, before *image.Image, changes
 			b.addIfChanged(before, t, changed)
 		}
 	}
-	ofGroups := slices.ContainsFunc(changes, func(one image.Change) bool { return one.Groups })
-	if len(changed.Deleted)+len(changed.Grown) == 0 && !ofGroups {
-		return
-	}
+	ofGroups := !known || slices.ContainsFunc(changes, func(one image.Change) bool { return one.Groups })
 	for _, id := range b.coordinators {
-		c.Send(message.CoordinatorAt(c.Self().Node, id), changed)
+		at := message.CoordinatorAt(c.Self().Node, id)
+		if len(changed.Deleted)+len(changed.Grown) > 0 {
+			c.Send(at, changed)
+		}
+		if ofGroups {
+			c.Send(at, &message.TopicsChanged{})
+		}
 	}
 }
 

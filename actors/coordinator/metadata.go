@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/coordinator/brain"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/logview"
@@ -26,8 +27,9 @@ func (k *Coordinator) refreshMetadata(c stage.Context) {
 		k.machine.SetMetadata(img, img.Layers(c.Self().Node, k.opts.Static))
 	}
 	// The broker's TopicsChanged would come too late for the request at hand.
-	if k.phase == active && before.Renames() != img.Renames() {
-		out := k.machine.TopicsChanged(c.Now(), nil, nil)
+	f, follows := k.machine.(brain.RenameFollower)
+	if follows && k.phase == active && before.Renames() != img.Renames() {
+		out := f.TopicsRenamed(c.Now())
 		if len(out.Records) > 0 {
 			k.readBarrier.voidOffsets()
 		}

@@ -31,6 +31,7 @@ type StateMachine interface {
 	// that none arrived: nobody knows whether the request was carried out.
 	HandleAnswer(now time.Time, ref, answer any) Effects
 	// TopicsChanged reports deleted topics, and topics that are new or have more partitions.
+	// Without names, anything may have changed, such as the settings of groups.
 	TopicsChanged(now time.Time, gone, grown []string) Effects
 	// Due is the time of the next Expire; zero: never.
 	Due() time.Time
@@ -59,6 +60,13 @@ type HeartbeatHolder interface {
 type CreationFollower interface {
 	// TopicsCreated follows the TopicsChanged that has these topics among the grown ones.
 	TopicsCreated(now time.Time, names []string) Effects
+}
+
+// RenameFollower is a state machine that keeps state under the names of topics.
+type RenameFollower interface {
+	// TopicsRenamed follows metadata in which topics were deleted or undeleted. It precedes the next
+	// request, which can overtake the TopicsChanged with their names.
+	TopicsRenamed(now time.Time) Effects
 }
 
 // DamageFollower is a state machine that makes up for records which its replay has lacked.

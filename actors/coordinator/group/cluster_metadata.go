@@ -2,6 +2,7 @@ package group
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -50,7 +51,8 @@ func hashTopics(c ClusterMetadata, names []string) int64 {
 }
 
 // TopicsChanged has the committed offsets follow their topics, and updates the assignments of
-// groups that subscribe to new, deleted or larger topics.
+// groups that subscribe to new, deleted or larger topics. It visits no other group, unless there
+// are no names.
 func (g *Groups) TopicsChanged(now time.Time, gone, grown []string) Effects {
 	wasRenamed := func(name string) bool {
 		t := g.image.Topic(name)
@@ -59,8 +61,8 @@ func (g *Groups) TopicsChanged(now time.Time, gone, grown []string) Effects {
 	if len(gone) > 0 || len(grown) == 0 || slices.ContainsFunc(grown, wasRenamed) {
 		g.offsets.followTopics(now, gone)
 	}
-	changed := setOf(slices.Concat(gone, grown))
-	for _, o := range g.sorted() {
+	changed := slices.Concat(gone, grown)
+	for _, o := range g.groupsToUpdate(changed, grown) {
 		g.fenceOutdated(now, o)
 		for _, name := range grown {
 			if len(o.offsets[name]) > 0 && g.keepsStarts() {
@@ -77,6 +79,19 @@ func (g *Groups) TopicsChanged(now time.Time, gone, grown []string) Effects {
 	return g.takeEffects(now)
 }
 
+// groupsToUpdate returns the groups that follow a changed topic, or have offsets in a grown one.
+// Without names, it returns all that have members or a delegate.
+func (d *directory) groupsToUpdate(changed, grown []string) []*Group {
+	if len(changed) == 0 {
+		return sortGroups(d.subscribers.all())
+	}
+	found := d.subscribers.find(changed)
+	for _, name := range grown {
+		maps.Copy(found, d.byOffsets.groupsOf(name))
+	}
+	return sortGroups(maps.Keys(found))
+}
+
 func setOf(names []string) map[string]bool {
 	set := make(map[string]bool, len(names))
 	for _, name := range names {
@@ -87,11 +102,11 @@ func setOf(names []string) map[string]bool {
 
 // reassignIfChanged updates a group's target assignment if topics that it subscribes to have
 // changed.
-func (g *Groups) reassignIfChanged(now time.Time, o *Group, changed map[string]bool) {
+func (g *Groups) reassignIfChanged(now time.Time, o *Group, changed []string) {
 	k := o.consumerGroup
 	for _, text := range k.sortedPatterns() {
-		if p := k.patterns[text]; p.matchesAny(changed) {
-			g.resolvePattern(now, o, text)
+		if matches, isAffected := k.patterns[text].matchesAfter(g.cluster, changed); isAffected {
+			g.setMatches(now, o, text, matches)
 		}
 	}
 	if len(k.members) > 0 && hashTopics(g.cluster, k.subscribedTopics()) != k.topicsHash {

@@ -67,8 +67,11 @@ func (g *Groups) delegateEnv(now time.Time) membership.Env {
 
 // runDelegate lets a group's delegate act, and then sets its timer.
 func (g *Groups) runDelegate(now time.Time, o *Group, act func(membership.Env)) {
-	hadMembers := o.hasMembers()
+	hadMembers, records := o.hasMembers(), len(g.effects.Records)
 	act(g.delegateEnv(now))
+	if len(g.effects.Records) > records {
+		g.subscribers.markOutdated(o)
+	}
 	if s := o.shareGroup(); s != nil {
 		s.Announce(g.delegateEnv(now))
 	}

@@ -1,6 +1,8 @@
 package group
 
 import (
+	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -9,15 +11,22 @@ import (
 // directory has every group with members, offsets or records.
 type directory struct {
 	byName map[string]*Group
-	// bytes estimates the memory of byName.
+	// byOffsets and subscribers find the groups of a topic.
+	byOffsets   offsetIndex
+	subscribers subscriberIndex
+	// bytes estimates the memory of byName and byOffsets.
 	bytes int64
+}
+
+func newDirectory() directory {
+	return directory{byName: map[string]*Group{}, byOffsets: offsetIndex{}, subscribers: newSubscriberIndex()}
 }
 
 // getOrCreate returns the group of a name, a new one if there is none.
 func (d *directory) getOrCreate(now time.Time, name string) *Group {
 	o := d.byName[name]
 	if o == nil {
-		o = &Group{name: name, stateSince: now, pendingJoins: map[string]time.Time{}, coordinatorBytes: &d.bytes}
+		o = &Group{name: name, stateSince: now, pendingJoins: map[string]time.Time{}, directory: d}
 		d.byName[name] = o
 		o.grow(groupBytes + len(name))
 	}
@@ -25,13 +34,10 @@ func (d *directory) getOrCreate(now time.Time, name string) *Group {
 }
 
 // sorted returns all groups by name.
-func (d *directory) sorted() []*Group {
-	all := make([]*Group, 0, len(d.byName))
-	for _, o := range d.byName {
-		all = append(all, o)
-	}
-	slices.SortFunc(all, func(a, b *Group) int { return strings.Compare(a.name, b.name) })
-	return all
+func (d *directory) sorted() []*Group { return sortGroups(maps.Values(d.byName)) }
+
+func sortGroups(all iter.Seq[*Group]) []*Group {
+	return slices.SortedFunc(all, func(a, b *Group) int { return strings.Compare(a.name, b.name) })
 }
 
 // forget takes a group out of memory.
@@ -45,6 +51,7 @@ func (d *directory) forget(o *Group) {
 		}
 	}
 	o.grow(-groupBytes - len(o.name))
+	d.subscribers.remove(o)
 	delete(d.byName, o.name)
 }
 

@@ -97,8 +97,7 @@ type Groups struct {
 
 // New returns a state machine without groups.
 func New(s Settings, c ClusterMetadata, at brain.Env) *Groups {
-	g := &Groups{environment: environment{settings: s, cluster: c, env: at},
-		directory: directory{byName: map[string]*Group{}}}
+	g := &Groups{environment: environment{settings: s, cluster: c, env: at}, directory: newDirectory()}
 	g.offsets = committedOffsets{environment: &g.environment, directory: &g.directory, outbox: &g.outbox,
 		txns: newTxns()}
 	return g
@@ -108,6 +107,7 @@ var (
 	_ brain.StateMachine     = (*Groups)(nil)
 	_ brain.HeartbeatHolder  = (*Groups)(nil)
 	_ brain.CreationFollower = (*Groups)(nil)
+	_ brain.RenameFollower   = (*Groups)(nil)
 	_ brain.DamageFollower   = (*Groups)(nil)
 )
 

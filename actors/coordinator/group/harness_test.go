@@ -48,6 +48,7 @@ func (s *harness) draw() (id message.TopicID) {
 
 func (s *harness) took(out Effects) {
 	s.checkBytes()
+	s.checkIndexes()
 	for _, r := range out.Records {
 		r.Txn = cmp.Or(r.Txn, out.Txn)
 		s.log = append(s.log, entry{record: r})

@@ -16,6 +16,7 @@ func (g *Groups) joinGroup(now time.Time, from Caller, m *message.JoinGroup) {
 		return
 	}
 	o = g.getOrCreate(now, m.Group)
+	g.subscribers.markOutdated(o)
 	if o.consumerGroup != nil && o.hasMembers() {
 		g.joinConsumerGroup(now, o, from, m)
 		return

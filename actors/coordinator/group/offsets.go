@@ -118,11 +118,16 @@ func (o *Group) setOffset(topic string, partition int32, is offset) {
 	if of == nil {
 		of = map[int32]offset{}
 		o.offsets[topic] = of
-		o.grow(topicBytes + len(topic))
+		o.grow(topicBytes + len(topic) + o.directory.byOffsets.add(topic, o))
 	}
 	was, existed := of[partition]
-	if !existed {
+	switch {
+	case !existed:
 		o.grow(offsetBytes)
+		o.directory.byOffsets[topic].count(is.topicID, 1)
+	case was.topicID != is.topicID:
+		o.directory.byOffsets[topic].count(was.topicID, -1)
+		o.directory.byOffsets[topic].count(is.topicID, 1)
 	}
 	o.grow(len(is.metadata) - len(was.metadata))
 	is.moves = was.moves
@@ -138,10 +143,11 @@ func (o *Group) removeOffset(topic string, partition int32) {
 		return
 	}
 	o.grow(-offsetBytes - len(was.metadata))
+	o.directory.byOffsets[topic].count(was.topicID, -1)
 	delete(o.offsets[topic], partition)
 	if len(o.offsets[topic]) == 0 {
 		delete(o.offsets, topic)
-		o.grow(-topicBytes - len(topic))
+		o.grow(-topicBytes - len(topic) - o.directory.byOffsets.remove(topic, o))
 	}
 }
 

@@ -56,14 +56,26 @@ func compilePattern(text string) (*regexp.Regexp, error) {
 	return regexp.Compile(`^(?:` + text + `)$`)
 }
 
-// matchesAny reports whether a change of these topics may change the matches.
-func (p *pattern) matchesAny(names map[string]bool) bool {
-	for name := range names {
+// matchesAfter returns the matches after a change of some topics, if the pattern matches any of
+// their names. It looks at no other topic.
+func (p *pattern) matchesAfter(c ClusterMetadata, changed []string) (matches []string, isAffected bool) {
+	affected := map[string]bool{}
+	for _, name := range changed {
 		if p.regex != nil && p.regex.MatchString(name) {
-			return true
+			affected[name] = true
 		}
 	}
-	return false
+	if len(affected) == 0 {
+		return nil, false
+	}
+	matches = slices.DeleteFunc(slices.Clone(p.matches), func(name string) bool { return affected[name] })
+	for name := range affected {
+		if _, exists := c.Topic(name); exists {
+			matches = append(matches, name)
+		}
+	}
+	slices.Sort(matches)
+	return matches, true
 }
 
 // sortedPatterns returns the patterns that members subscribe by, ascending.
@@ -109,13 +121,20 @@ func (g *Groups) resolvePattern(now time.Time, o *Group, text string) {
 	if p.regex == nil {
 		p.regex, _ = compilePattern(text)
 	}
-	decided := p.matches
-	p.matches = nil
+	var matches []string
 	for name := range g.cluster.TopicNames() {
 		if p.regex != nil && p.regex.MatchString(name) {
-			p.matches = append(p.matches, name)
+			matches = append(matches, name)
 		}
 	}
+	g.setMatches(now, o, text, matches)
+}
+
+// setMatches replaces the matches of a pattern, and decides which members may know the new ones.
+func (g *Groups) setMatches(now time.Time, o *Group, text string, matches []string) {
+	p := o.consumerGroup.patterns[text]
+	decided := p.matches
+	p.matches = matches
 	for _, c := range o.consumerGroup.members {
 		if c.pattern == text {
 			c.sight.decide(p.matches, decided)

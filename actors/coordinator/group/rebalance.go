@@ -97,6 +97,7 @@ func (g *Groups) becomeEmpty(now time.Time, o *Group) {
 	o.leader = ""
 	o.protocol = ""
 	o.assigned = nil
+	g.subscribers.markOutdated(o)
 	g.addRecord(o.metadataRecord())
 }
 

@@ -68,6 +68,7 @@ func (g *Groups) reassign(now time.Time, o *Group) {
 func (g *Groups) bumpEpoch(o *Group) {
 	k := o.consumerGroup
 	k.epoch++
+	g.subscribers.markOutdated(o)
 	g.markChanged(o)
 	k.topicsHash = hashTopics(g.cluster, k.subscribedTopics())
 	g.addRecord(groupEpochRecord(o.name, k))

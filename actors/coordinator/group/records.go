@@ -160,7 +160,7 @@ func (g *Groups) replayGroup(now time.Time, r Record) error {
 	if r.Value == nil {
 		if o := g.byName[key.Group]; o != nil {
 			*o = Group{name: o.name, stateSince: now, pendingJoins: map[string]time.Time{}, offsets: o.offsets, consumerGroup: o.consumerGroup,
-				delegate: o.delegate, presences: o.presences, coordinatorBytes: o.coordinatorBytes}
+				delegate: o.delegate, presences: o.presences, directory: o.directory}
 			g.removeIfEmpty(o)
 		}
 		return nil
@@ -223,6 +223,7 @@ func (g *Groups) Loaded(now time.Time) Effects {
 			g.runDelegate(now, o, o.delegate.Loaded)
 		}
 		g.loadStarts(now, o)
+		g.subscribers.markOutdated(o)
 		o.notePresence(now)
 	}
 	return g.takeEffects(now)

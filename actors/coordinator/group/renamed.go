@@ -3,6 +3,7 @@ package group
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -47,6 +48,12 @@ type strayOffset struct {
 	owner *image.Topic
 }
 
+// TopicsRenamed is part of brain.RenameFollower.
+func (g *Groups) TopicsRenamed(now time.Time) Effects {
+	g.offsets.followTopics(now, nil)
+	return g.takeEffects(now)
+}
+
 // followTopics deletes the offsets of purged topics, and moves those of renamed topics. gone are
 // names whose topics were just purged.
 //
@@ -76,7 +83,8 @@ func (k *committedOffsets) followTopics(now time.Time, gone []string) {
 	}
 }
 
-// findStrays returns the stray offsets in the order of their commits.
+// findStrays returns the stray offsets in the order of their commits. It checks each topic once,
+// and visits only the offsets of topics that may have strays.
 func (k *committedOffsets) findStrays(gone map[string]bool) (strays []strayOffset) {
 	var removed map[message.TopicID]bool
 	isPurged := func(name string, id message.TopicID) bool {
@@ -91,16 +99,28 @@ func (k *committedOffsets) findStrays(gone map[string]bool) (strays []strayOffse
 		}
 		return removed[id]
 	}
+	isStray := func(name string, is *offset) (*image.Topic, bool) {
+		if owner := ownerOf(k.image, name, is); owner != nil {
+			return owner, owner.Name != name
+		}
+		return nil, isPurged(name, is.topicID)
+	}
 	check := func(p pendingOffset, txn *brain.Txn) {
-		switch owner := ownerOf(k.image, p.partition.topic, &p.offset); {
-		case owner == nil && isPurged(p.partition.topic, p.offset.topicID),
-			owner != nil && owner.Name != p.partition.topic:
+		if owner, ok := isStray(p.partition.topic, &p.offset); ok {
 			strays = append(strays, strayOffset{p, txn, owner})
 		}
 	}
-	for _, o := range k.byName {
-		for topic, partitions := range o.offsets {
-			for index, is := range partitions {
+	for topic, indexed := range k.byOffsets {
+		// If any offset without an id is a stray, the oldest possible one is.
+		mayStray := func(c offsetCount) bool {
+			_, ok := isStray(topic, &offset{topicID: c.topicID, commitTime: math.MinInt64})
+			return ok
+		}
+		if !slices.ContainsFunc(indexed.counts, mayStray) {
+			continue
+		}
+		for o := range indexed.groups {
+			for index, is := range o.offsets[topic] {
 				check(pendingOffset{groupPartition{o.name, topic, index}, is}, nil)
 			}
 		}

@@ -33,6 +33,7 @@ func (g *Groups) noteAssignedTopics(o *Group) {
 	}
 	o.assigned = nil
 	o.assignedCheck = -1
+	g.subscribers.markOutdated(o)
 	seen := map[string]bool{}
 	for _, m := range o.members {
 		for _, assigned := range o.assignedTopics(m) {

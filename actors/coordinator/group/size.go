@@ -12,6 +12,8 @@ const (
 	topicBytes  = 256
 	offsetBytes = 192
 	memberBytes = 512
+	// indexedTopicBytes is counted once for all groups with offsets in a topic.
+	indexedTopicBytes = 256
 )
 
 var _ brain.Limited = (*Groups)(nil)
@@ -20,7 +22,7 @@ var _ brain.Limited = (*Groups)(nil)
 func (g *Groups) Bytes() int64 { return g.bytes + int64(len(g.offsets.txns.unstable))*offsetBytes }
 
 // grow changes the size of the group's coordinator.
-func (o *Group) grow(bytes int) { *o.coordinatorBytes += int64(bytes) }
+func (o *Group) grow(bytes int) { o.directory.bytes += int64(bytes) }
 
 // hasMembersOf reports whether the members of a classic group take so much memory; 0 is never
 // reached. An old client that restarts during a long rebalance leaves a member behind each time.

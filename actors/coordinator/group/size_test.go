@@ -14,7 +14,7 @@ import (
 
 // checkBytes compares the running size with the groups. It runs after every step of every test.
 func (s *harness) checkBytes() {
-	want := 0
+	want := len(s.groups.byOffsets) * indexedTopicBytes
 	for name, o := range s.groups.byName {
 		want += groupBytes + len(name)
 		for topic, partitions := range o.offsets {

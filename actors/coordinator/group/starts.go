@@ -2,6 +2,7 @@ package group
 
 import (
 	"bytes"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -180,12 +181,16 @@ func (g *Groups) TopicsCreated(now time.Time, names []string) Effects {
 	if !g.keepsStarts() {
 		return Effects{}
 	}
+	found := g.subscribers.find(names)
 	for _, name := range names {
 		if t := g.image.Topic(name); t.IsNew() && len(g.byName) > 0 {
 			g.recent.add(now, t.ID)
+			for former := range g.image.FormerlyNamed(name) {
+				maps.Copy(found, g.byOffsets.groupsOf(former.Name))
+			}
 		}
 	}
-	for _, o := range g.sorted() {
+	for _, o := range sortGroups(maps.Keys(found)) {
 		for _, name := range names {
 			if t := g.image.Topic(name); t.IsNew() && (o.awaits(name) || o.hasReadFormer(g.image, name)) {
 				g.offsets.startYoung(now, o, t, 0)

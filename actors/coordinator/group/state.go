@@ -48,15 +48,15 @@ type Group struct {
 	rebalances []time.Time
 	// presences are the newest periods with members, the oldest first.
 	presences []presence
-	// coordinatorBytes is the size of all groups of the coordinator.
-	coordinatorBytes *int64
+	// directory has the group, and counts and indexes its offsets.
+	directory *directory
 }
 
 // emptyCopy returns a group of the same name without members, to change the type of the group.
 // Offsets, held heartbeats and presences stay.
 func (o *Group) emptyCopy(now time.Time) Group {
 	return Group{name: o.name, stateSince: now, pendingJoins: map[string]time.Time{}, offsets: o.offsets,
-		holds: o.holds, presences: o.presences, coordinatorBytes: o.coordinatorBytes}
+		holds: o.holds, presences: o.presences, directory: o.directory}
 }
 
 type state uint8

@@ -38,6 +38,7 @@ func (g *Groups) upgrade(now time.Time, o *Group) *apiError {
 	k.target.time = now.UnixMilli()
 	*o = o.emptyCopy(now)
 	o.consumerGroup = k
+	g.subscribers.markOutdated(o)
 	g.markChanged(o)
 	k.topicsHash = hashTopics(g.cluster, k.subscribedTopics())
 	g.addRecord(groupEpochRecord(o.name, k))

@@ -31,6 +31,9 @@ type Group interface {
 	Loaded(e Env)
 	// TopicsChanged reports that topics were created or deleted, or have more partitions.
 	TopicsChanged(e Env)
+	// FollowedTopics returns the names for which the group needs TopicsChanged, in any order. They
+	// change only in a call that writes a record.
+	FollowedTopics() []string
 	// Due is the time of the next Expire; zero: never.
 	Due() time.Time
 	// Expire does everything that is due.

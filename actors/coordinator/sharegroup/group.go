@@ -211,6 +211,11 @@ func (g *Group) bumpEpoch(e membership.Env) {
 }
 
 func (g *Group) hashTopics(e membership.Env) int64 {
+	return membership.HashTopics(g.subscribedTopics(), e.Topic)
+}
+
+// subscribedTopics returns the topics of all members, ascending.
+func (g *Group) subscribedTopics() []string {
 	var names []string
 	for i, m := range g.members {
 		if i == 0 || !slices.Equal(m.topics, g.members[i-1].topics) {
@@ -218,7 +223,7 @@ func (g *Group) hashTopics(e membership.Env) int64 {
 		}
 	}
 	slices.Sort(names)
-	return membership.HashTopics(slices.Compact(names), e.Topic)
+	return slices.Compact(names)
 }
 
 func (g *Group) removeMembers(e membership.Env, isGone func(*member) bool) {
@@ -279,6 +284,15 @@ func (g *Group) TopicsChanged(e membership.Env) {
 	}
 	g.followTopics(e)
 	g.planEarlyVisits(e)
+}
+
+// FollowedTopics implements membership.Group.
+func (g *Group) FollowedTopics() []string {
+	names := g.subscribedTopics()
+	for _, t := range slices.Concat(g.stateTopics, g.awaited) {
+		names = append(names, t.name)
+	}
+	return names
 }
 
 // Describe returns the group with its members.

@@ -245,6 +245,9 @@ func (g *Group) TopicsChanged(e membership.Env) {
 	g.updateTarget(e)
 }
 
+// FollowedTopics implements membership.Group.
+func (g *Group) FollowedTopics() []string { return g.topology.topics }
+
 // Loaded implements membership.Group.
 func (g *Group) Loaded(e membership.Env) {
 	// Members still report the previous coordinator's number, which must not be taken for this one's.

@@ -149,8 +149,8 @@ func (s *States) Replay(_ time.Time, r brain.Record) error {
 }
 
 // TopicsChanged implements brain.StateMachine. The state of deleted topics is deleted.
-func (s *States) TopicsChanged(time.Time, []string, []string) (out brain.Effects) {
-	if s.image == nil {
+func (s *States) TopicsChanged(_ time.Time, gone, grown []string) (out brain.Effects) {
+	if s.image == nil || (len(gone) == 0 && len(grown) > 0) {
 		return out
 	}
 	for id, one := range s.streams {
