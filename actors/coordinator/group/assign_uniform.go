@@ -1,7 +1,6 @@
 package group
 
 import (
-	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -16,12 +15,7 @@ import (
 //	assignRest    the rest goes to the members with the fewest partitions
 //	balance       while a member has two more than another that could take one of them
 func assignUniform(p *plan) {
-	u := &balancer{plan: p, topicIndex: map[message.TopicID]int{}}
-	p.sortTopics()
-	for i, s := range p.topics {
-		u.topicIndex[s.ID] = i
-	}
-	u.classify()
+	u := newBalancer(p)
 	u.assignRest(u.keepPrevious())
 	u.balance()
 }
@@ -32,7 +26,16 @@ type balancer struct {
 	topicIndex   map[message.TopicID]int
 	topicClass   []int   // of each topic
 	classMembers [][]int // of each class
-	leastLoaded  []int   // of each class: the member with the fewest partitions
+}
+
+func newBalancer(p *plan) *balancer {
+	u := &balancer{plan: p, topicIndex: map[message.TopicID]int{}}
+	p.sortTopics()
+	for i, s := range p.topics {
+		u.topicIndex[s.ID] = i
+	}
+	u.classify()
+	return u
 }
 
 func (u *balancer) classify() {
@@ -50,7 +53,6 @@ func (u *balancer) classify() {
 		}
 		u.topicClass = append(u.topicClass, n)
 	}
-	u.leastLoaded = make([]int, len(u.classMembers))
 }
 
 // keepPrevious leaves members the partitions that they may keep, and returns the rest. Topics with
@@ -130,43 +132,4 @@ func (u *balancer) leastLoadedOf(among []int, may func(int) bool) int {
 		}
 	}
 	return best
-}
-
-// balance moves partitions one by one away from the members with the most. Every move reduces the
-// sum of squares, so that it terminates.
-func (u *balancer) balance() {
-	order := make([]int, len(u.members))
-	for i := range order {
-		order[i] = i
-	}
-	for moved := true; moved; {
-		slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(len(u.members[b].assigned), len(u.members[a].assigned)) })
-		for class, readers := range u.classMembers {
-			u.leastLoaded[class] = u.leastLoadedOf(readers, nil)
-		}
-		moved = slices.ContainsFunc(order, u.moveOne)
-	}
-}
-
-// moveOne moves one partition from a member to the least loaded subscriber of its topic, if that
-// has at least two fewer.
-func (u *balancer) moveOne(from int) bool {
-	s := &u.members[from]
-	best, to, near := -1, -1, false
-	for at, p := range s.assigned {
-		candidate := u.leastLoaded[u.topicClass[u.topicIndex[p.Topic]]]
-		if len(u.members[candidate].assigned)+1 >= len(s.assigned) {
-			continue
-		}
-		closer := u.isInRack(p, candidate) && !u.isInRack(p, from)
-		if to < 0 || len(u.members[candidate].assigned) < len(u.members[to].assigned) || candidate == to && (closer || !near) {
-			best, to, near = at, candidate, closer
-		}
-	}
-	if best < 0 {
-		return false
-	}
-	u.assign(s.assigned[best], to)
-	s.assigned = slices.Delete(s.assigned, best, best+1)
-	return true
 }
