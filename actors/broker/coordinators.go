@@ -75,7 +75,7 @@ func (b *Broker) sendTopicsChanged(c stage.Context, before *image.Image, changes
 			b.addIfChanged(before, t, changed)
 		}
 	}
-	ofGroups := !known || slices.ContainsFunc(changes, func(one image.Change) bool { return one.Groups })
+	ofGroups := !known || slices.ContainsFunc(changes, func(change image.Change) bool { return change.Groups })
 	for _, id := range b.coordinators {
 		at := message.CoordinatorAt(c.Self().Node, id)
 		if len(changed.Deleted)+len(changed.Grown) > 0 {

@@ -25,7 +25,8 @@ type assignor struct {
 	workers []*worker
 	// had has the workers with a task in the previous target. The one that warms it up comes
 	// first, and then the one that ran it.
-	had map[task][]*worker
+	had   map[task][]*worker
+	local localStates
 	// A worker can take a task while its load is below quota. spare of them can take one more.
 	quota, spare int
 }
@@ -39,12 +40,14 @@ func assign(l *layout, members []*member, standbys int) map[*member]assignment {
 		return nil
 	}
 	a := &assignor{had: map[task][]*worker{}}
-	processes := map[string]*process{}
+	var processes []*process
+	byID := map[string]*process{}
 	for _, m := range members {
-		if processes[m.process] == nil {
-			processes[m.process] = &process{tasks: map[task]bool{}}
+		if byID[m.process] == nil {
+			byID[m.process] = &process{tasks: map[task]bool{}}
+			processes = append(processes, byID[m.process])
 		}
-		w := &worker{member: m, process: processes[m.process]}
+		w := &worker{member: m, process: byID[m.process]}
 		w.process.workers = append(w.process.workers, w)
 		a.workers = append(a.workers, w)
 		for _, t := range m.target.active {
@@ -59,6 +62,7 @@ func assign(l *layout, members []*member, standbys int) map[*member]assignment {
 			a.had[t] = slices.Insert(a.had[t], 0, w)
 		}
 	}
+	a.local = findLocalStates(processes)
 	a.assignActive(l.stateful)
 	a.assignActive(l.stateless)
 	a.assignStandbys(l.stateful, min(standbys, len(processes)-1))
@@ -101,6 +105,7 @@ func (a *assignor) assignActive(tasks taskSet) {
 	// A member that must give up tasks keeps some of each subtopology.
 	rest := slices.Clone(tasks)
 	slices.SortStableFunc(rest, func(x, y task) int { return cmp.Compare(x.partition, y.partition) })
+	a.sortForKeeping(rest)
 	place := func(choose func(task) *worker) {
 		var left []task
 		for _, t := range rest {
@@ -112,14 +117,18 @@ func (a *assignor) assignActive(tasks taskSet) {
 		}
 		rest = newTaskSet(left)
 	}
-	place(func(t task) *worker {
-		if had := a.had[t]; len(had) > 0 && !had[0].member.target.standby.has(t) {
-			return had[0]
-		}
-		return nil
-	})
+	place(a.owner)
 	place(a.nearState)
+	rest = a.placeAtLocalState(rest)
 	place(func(t task) *worker { return leastLoaded(a.workers, t) })
+}
+
+// owner returns the worker that warms a task up, or else the one that ran it; nil if there is none.
+func (a *assignor) owner(t task) *worker {
+	if had := a.had[t]; len(had) > 0 && !had[0].member.target.standby.has(t) {
+		return had[0]
+	}
+	return nil
 }
 
 func (a *assignor) assignStandbys(tasks taskSet, replicas int) {
@@ -134,7 +143,15 @@ func (a *assignor) assignStandbys(tasks taskSet, replicas int) {
 			}
 		}
 	}
+	var cold []task
 	for _, t := range rest {
+		if w := a.atLocalState(t, 0); w != nil {
+			a.give(w, &w.standby, t)
+		} else {
+			cold = append(cold, t)
+		}
+	}
+	for _, t := range cold {
 		w := leastLoaded(a.workers, t)
 		a.give(w, &w.standby, t)
 	}

@@ -100,22 +100,26 @@ func (g *Group) deferMoves(e membership.Env, members []*member, targets map[*mem
 	for _, m := range members {
 		processes[m.process] = append(processes[m.process], m)
 	}
+	// The changes are collected, since each change of a target copies it.
+	copies, lost := map[string][]task{}, map[*member][]task{}
+	kept, warming := map[*member][]task{}, map[*member][]task{}
 	free := s.Replicas
 	for _, v := range g.moves(members, targets) {
 		hasState := func(m *member) bool { return m.assigned.standby.has(v.task) || m.isWarm(v.task, e.Now, s) }
 		if slices.ContainsFunc(processes[v.to.process], hasState) {
 			continue
 		}
-		tasks := taskSet{v.task}
-		for _, m := range processes[v.from.process] {
-			targets[m] = targets[m].withoutCopiesOf(tasks)
-		}
-		targets[v.from] = targets[v.from].plus(assignment{active: tasks})
-		targets[v.to] = targets[v.to].without(tasks)
+		copies[v.from.process] = append(copies[v.from.process], v.task)
+		kept[v.from] = append(kept[v.from], v.task)
+		lost[v.to] = append(lost[v.to], v.task)
 		if free > 0 {
-			targets[v.to] = targets[v.to].plus(assignment{warmup: tasks})
+			warming[v.to] = append(warming[v.to], v.task)
 			free--
 		}
+	}
+	for _, m := range members {
+		rest := targets[m].withoutCopiesOf(newTaskSet(copies[m.process])).without(newTaskSet(lost[m]))
+		targets[m] = rest.plus(assignment{active: newTaskSet(kept[m]), warmup: newTaskSet(warming[m])})
 	}
 }
 
