@@ -207,10 +207,8 @@ func (x *streamIndex) save(c stage.Context) {
 	if x.follow.remember == 0 {
 		x.content.IDsFrom = x.content.FirstID(c.Now())
 	}
-	saving, err := x.content.Save(index.SaveOptions{Unsure: x.unsure, Epoch: x.epochsToSave(view), Tiered: x.replica.leadership.Tier.HasRecords()})
-	if err != nil {
-		c.Fail(err)
-	}
+	saving := x.content.Save(index.SaveOptions{Unsure: x.unsure, Epoch: x.epochsToSave(view),
+		Tiered: x.replica.leadership.Tier.HasRecords()})
 	v.saving = saving
 	v.request = c.Offload(saveIndexCost, func() any { return &indexSaved{saving.Run()} })
 }

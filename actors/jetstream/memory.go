@@ -19,13 +19,23 @@ type indexMemory struct {
 	// subjectBytesMax and followsLimit are Options.SubjectBytes and Options.SubjectsFollowLimit.
 	subjectBytesMax int
 	followsLimit    bool
+	// noteBytes is what schedules and the ends of messages take.
+	noteBytes int
 }
 
 func newIndexMemory(o *Options) *indexMemory {
-	return &indexMemory{o.Memory, o.Memory.NewHolding(), o.SubjectBytes, o.SubjectsFollowLimit}
+	return &indexMemory{pool: o.Memory, held: o.Memory.NewHolding(), subjectBytesMax: o.SubjectBytes,
+		followsLimit: o.SubjectsFollowLimit}
 }
 
-func (m *indexMemory) allowed() int { return int(min(m.held.Allowed(), math.MaxInt/4)) }
+// share returns the stream's part of the pool.
+func (m *indexMemory) share() int { return int(min(m.held.Allowed(), math.MaxInt/4)) }
+
+// allowed returns the limit of what can move to files. That gives way to the notes, down to half.
+func (m *indexMemory) allowed() int {
+	share := m.share()
+	return max(share-m.noteBytes, share/2)
+}
 
 // subjectBytes returns the size from which the subjects are written to a file.
 func (m *indexMemory) subjectBytes() int {
@@ -49,8 +59,10 @@ func (x *streamIndex) fitMemory(c stage.Context) {
 	}
 	m := x.memory
 	x.content.ForgetIDs(c.Now())
+	x.content.LimitNotes(m.share())
+	m.noteBytes = x.content.NoteBytes()
 	x.content.Fit(m.allowed(), m.subjectBytes())
-	bytes := x.content.MovableBytes(m.followsLimit) + x.content.IDFilterBytes()
+	bytes := x.content.MovableBytes(m.followsLimit) + x.content.IDFilterBytes() + m.noteBytes
 	m.held.Set(x.replica.leadership.TopicName, int64(bytes))
 }
 
@@ -67,5 +79,5 @@ func (x *streamIndex) awaitsFiles() bool {
 
 // isFullOfIDs reports whether new message IDs have to be refused until older ones expire.
 func (x *streamIndex) isFullOfIDs() bool {
-	return x.content != nil && x.content.IDFilterBytes() > max(x.memory.allowed(), idFilterBytesMin)
+	return x.content != nil && x.content.IDFilterBytes() > max(x.memory.share(), idFilterBytesMin)
 }

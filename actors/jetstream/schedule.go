@@ -10,12 +10,20 @@ import (
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
+// A round takes up to roundSchedules of the schedules that are due, and only busyRoundSchedules
+// while earlier messages wait. So those that are due together are not all in the queues at once.
+const roundSchedules, busyRoundSchedules = 1024, 16
+
 // publishScheduled publishes the messages whose schedule is due.
 func (s *Stream) publishScheduled(c stage.Context) {
 	if s.replica.definition.Restoring {
 		return
 	}
-	due := s.index.content.DueSchedules(c.Now())
+	most := roundSchedules
+	if len(s.reader.outputs) >= roundSchedules || s.publisher.Backlog() > 0 {
+		most = busyRoundSchedules
+	}
+	due := s.index.content.DueSchedules(c.Now(), most)
 	// Their messages may wait in the log already. They are due again later.
 	if s.index.lacksEarlierRecords() || s.awaitsTransaction(c) {
 		return

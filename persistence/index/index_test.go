@@ -3,6 +3,7 @@ package index
 import (
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -171,7 +172,11 @@ func (m *model) step(t *rapid.T, x *Index, files Files, subjects []string) *Inde
 }
 
 func save(t *rapid.T, x *Index, unsure SequenceSet) {
-	s := x.Save(SaveOptions{Extra: []byte("extra"), Epoch: epochOf, Unsure: unsure})
+	extra := func(w io.Writer) error {
+		_, err := io.WriteString(w, "extra")
+		return err
+	}
+	s := x.Save(SaveOptions{Extra: extra, Epoch: epochOf, Unsure: unsure})
 	err := s.Run()
 	x.Saved(s)
 	if err != nil {

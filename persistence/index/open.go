@@ -92,7 +92,7 @@ func Open(f Files, o OpenOptions) (x *Index, extra []byte, err error) {
 		x.listedLast = l.End.Last
 		x.lastTime = l.End.LastTime
 	}
-	return x, l.Extra, x.findGarbage()
+	return x, l.Extra.bytes, x.findGarbage()
 }
 
 // restore adds a block from its file.

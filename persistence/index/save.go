@@ -3,6 +3,7 @@ package index
 import (
 	"encoding/binary"
 	"errors"
+	"io"
 	"math"
 	"slices"
 
@@ -19,7 +20,7 @@ type list struct {
 	// Promotion is that of Files.
 	Promotion int32 `msgpack:",omitempty"`
 	Blocks    []listed
-	Extra     []byte
+	Extra     extraBytes
 	// End is nil unless the log is tiered.
 	End *listEnd `msgpack:",omitempty"`
 }
@@ -64,7 +65,9 @@ type Saving struct {
 
 // SaveOptions are what the index itself does not know.
 type SaveOptions struct {
-	Extra []byte
+	// Extra writes what Open returns; nil: nothing. Saving.Run calls it several times, and needs as
+	// many bytes each time.
+	Extra func(io.Writer) error
 	// Epoch returns the leader epoch of a message.
 	Epoch func(sequence uint64) int32
 	// Unsure are removed messages that exist again if the index is opened.
@@ -103,8 +106,8 @@ func (x *Index) Save(o SaveOptions) *Saving {
 	unsure := x.entriesOf(o.Unsure)
 	x.merge(unsure)
 	x.dropEmpty(unsure)
-	s := &Saving{files: x.files, list: list{Prefix: x.files.Prefix, Promotion: x.files.Promotion, Extra: o.Extra},
-		garbage: slices.Clone(x.garbage), spill: x.spills.begin()}
+	s := &Saving{files: x.files, garbage: slices.Clone(x.garbage), spill: x.spills.begin(),
+		list: list{Prefix: x.files.Prefix, Promotion: x.files.Promotion, Extra: extraBytes{write: o.Extra}}}
 	for _, b := range x.blocks {
 		if b.names == nil {
 			continue
@@ -258,11 +261,8 @@ func (s *Saving) writeBlocks() error {
 }
 
 func (f *Files) saveList(l *list) error {
-	body, err := msgpack.Marshal(l)
-	if err != nil {
-		return err
-	}
-	return snapshot.Save(f.FS, f.listPath(), listVersion, body)
+	encode := func(w io.Writer) error { return msgpack.NewEncoder(w).Encode(l) }
+	return snapshot.SaveFrom(f.FS, f.listPath(), listVersion, encode)
 }
 
 func (f *Files) write(b *block) (sum uint32, err error) {

@@ -73,6 +73,8 @@ type AtomicConfig struct {
 	Allowed bool
 	// MaxMessageBytes is the topic's limit for a record batch.
 	MaxMessageBytes int
+	// IsFull is set while the node has no memory for open batches to grow.
+	IsFull bool
 }
 
 // AtomicEffects are the result of a message. The zero value means that it waits in its batch.
@@ -163,10 +165,19 @@ func (a *Atomics[M]) checkPart(b *Atomic[M], part *AtomicPart, sequence uint64, 
 		return server.NewJSAtomicPublishTooLargeBatchError(atomicMessagesMax)
 	case record.HeaderSize+b.Bytes+part.Bytes > c.MaxMessageBytes:
 		return server.NewJSStreamStoreFailedError(errors.New("the batch is larger than max.message.bytes"))
-	case a.bytes+b.Bytes+part.Bytes > atomicBytesMax:
+	case a.bytes+b.Bytes+part.Bytes > atomicBytesMax, c.IsFull && !part.Commits:
 		return server.NewJSAtomicPublishTooManyInflightError()
 	}
 	return nil
+}
+
+// Bytes returns the size of the open batches, with some more bytes for each message.
+func (a *Atomics[M]) Bytes(overhead int) int {
+	bytes := a.bytes
+	for _, b := range a.open {
+		bytes += overhead * len(b.Messages)
+	}
+	return bytes
 }
 
 // Due is when the next batch is abandoned; zero: there is none.

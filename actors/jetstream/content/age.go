@@ -1,10 +1,7 @@
 package content
 
 import (
-	"container/heap"
-	"maps"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,16 +15,15 @@ import (
 // ages is what is known about the end of messages besides their time. It may have messages that are
 // removed.
 type ages struct {
-	expiring expiryHeap
-	// lasting are the messages that never expire, in order, from the sequence aging on. All messages
-	// before that are such.
-	lasting []uint64
+	expiring expiries
+	// lasting are the messages that never expire. All messages before the sequence aging are such.
+	lasting index.SequenceSet
 	aging   uint64
 	// markers are the messages that report that a subject's last message is gone. They are not
 	// followed by another when they expire.
-	markers map[uint64]bool
-	// kept is how many notes sweepNotes has left.
-	kept int
+	markers index.SequenceSet
+	// flagged is the number of sequences in lasting and markers.
+	flagged int
 }
 
 // Never is the time to live of a message that even MaxAge does not remove.
@@ -76,50 +72,25 @@ func isMarker(headers []record.Header) bool {
 
 func (a *ages) addNote(sequence uint64, n index.Note) {
 	if n.Marker {
-		a.markers[sequence] = true
+		a.markers.Add(sequence)
+		a.flagged++
 	}
 	switch {
 	case n.Expires > 0:
-		heap.Push(&a.expiring, expiry{n.Expires, sequence})
+		a.expiring.push(expiry{n.Expires, sequence})
 	case n.Expires < 0:
-		a.lasting = append(a.lasting, sequence)
+		a.lasting.Add(sequence)
+		a.flagged++
 	}
-}
-
-// sweptNotesMin is the least number of notes that sweepNotes looks at.
-const sweptNotesMin = 1024
-
-// sweepNotes forgets the notes and schedules of removed messages, each time their number has
-// doubled.
-func (c *Content) sweepNotes() {
-	if c.countNotes() < max(2*c.kept, sweptNotesMin) {
-		return
-	}
-	c.expiring = slices.DeleteFunc(c.expiring, func(e expiry) bool { return !c.Has(e.sequence) })
-	heap.Init(&c.expiring)
-	c.lasting = slices.DeleteFunc(c.lasting, func(sequence uint64) bool { return !c.Has(sequence) })
-	maps.DeleteFunc(c.markers, func(sequence uint64, _ bool) bool { return !c.Has(sequence) })
-	for name, s := range c.schedules.bySubject {
-		if !c.Has(s.sequence) {
-			c.schedules.remove(name)
-		}
-	}
-	c.kept = c.countNotes()
-}
-
-func (c *Content) countNotes() int {
-	return len(c.expiring) + len(c.lasting) + len(c.markers) + len(c.schedules.bySubject)
 }
 
 // oldest returns the first message that MaxAge applies to.
 func (c *Content) oldest() (index.Message, bool) {
 	for c.Config.MaxAge > 0 {
 		m, ok := c.Next(c.aging, nil)
-		i, lasts := slices.BinarySearch(c.lasting, m.Sequence)
-		if !ok || !lasts {
+		if !ok || !c.lasting.Has(m.Sequence) {
 			return m, ok
 		}
-		c.lasting = c.lasting[i+1:]
 		c.aging = m.Sequence + 1
 	}
 	return index.Message{}, false
@@ -134,12 +105,17 @@ func (c *Content) Expired(now, pauseEnd time.Time) (removed []index.Message, las
 	remove := func(m index.Message) {
 		c.Remove(m.Sequence)
 		removed = append(removed, m)
-		if c.Subject(m.Subject).Count == 0 && !c.markers[m.Sequence] {
+		if c.Subject(m.Subject).Count == 0 && !c.markers.Has(m.Sequence) {
 			last = append(last, m.Subject)
 		}
 	}
-	for len(removed) < ExpiredMax && len(c.expiring) > 0 && c.expiring[0].at <= now.UnixMilli() {
-		if m, ok := c.Get(heap.Pop(&c.expiring).(expiry).sequence); ok {
+	for len(removed) < ExpiredMax {
+		e, ok := c.expiring.first()
+		if !ok || e.at > now.UnixMilli() {
+			break
+		}
+		c.expiring.dropFirst()
+		if m, ok := c.Get(e.sequence); ok {
 			remove(m)
 		}
 	}
@@ -160,11 +136,11 @@ func (c *Content) Due(pauseEnd time.Time) (due time.Time) {
 			due = t
 		}
 	}
-	if len(c.expiring) > 0 {
-		earliest(time.UnixMilli(c.expiring[0].at))
+	if e, ok := c.expiring.first(); ok {
+		earliest(time.UnixMilli(e.at))
 	}
 	if s, ok := c.schedules.byDue.Min(); ok {
-		earliest(s.due)
+		earliest(time.UnixMilli(max(s.due, c.schedules.pauseEnd)))
 	}
 	if m, ok := c.oldest(); ok {
 		end := time.UnixMilli(m.Time).Add(c.Config.MaxAge + time.Millisecond)
@@ -174,26 +150,4 @@ func (c *Content) Due(pauseEnd time.Time) (due time.Time) {
 		earliest(end)
 	}
 	return due
-}
-
-// expiry is a message with a time to live.
-type expiry struct {
-	at       int64 // milliseconds
-	sequence uint64
-}
-
-// expiryHeap has the message that expires first at its front.
-type expiryHeap []expiry
-
-func (h expiryHeap) Len() int           { return len(h) }
-func (h expiryHeap) Less(i, j int) bool { return h[i].at < h[j].at }
-func (h expiryHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *expiryHeap) Push(x any)        { *h = append(*h, x.(expiry)) }
-
-// Pop implements heap.Interface.
-func (h *expiryHeap) Pop() any {
-	old := *h
-	last := old[len(old)-1]
-	*h = old[:len(old)-1]
-	return last
 }

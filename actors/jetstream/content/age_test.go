@@ -65,7 +65,7 @@ func TestSchedulesAreDueInOrder(t *testing.T) {
 			Headers: withHeader(server.JSSchedulePattern, fmt.Sprintf("@every %ds", count-i))}, Discard)
 	}
 	for sequence := uint64(count); sequence > 0; sequence-- {
-		if due := c.DueSchedules(c.Due(time.Time{})); len(due) != 1 || due[0] != sequence {
+		if due := c.DueSchedules(c.Due(time.Time{}), count); len(due) != 1 || due[0] != sequence {
 			t.Fatalf("%v are due, want %d", due, sequence)
 		}
 		c.Apply(&Record{Sequence: c.NextSequence(), Subject: "target",

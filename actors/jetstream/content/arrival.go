@@ -1,7 +1,6 @@
 package content
 
 import (
-	"container/heap"
 	"slices"
 	"time"
 
@@ -130,14 +129,17 @@ func (c *Content) RestoreArrivals(value string, checked uint64, now time.Time, k
 			noted = true
 		}
 	}
-	for i := 0; i < len(c.expiring) && len(s.Arrivals) > 0; i++ {
-		e := &c.expiring[i]
-		if at := s.Arrivals.TimeOf(e.sequence, -1); at >= 0 {
-			m, _ := c.Get(e.sequence)
+	if len(s.Arrivals) > 0 {
+		c.expiring.rewrite(func(e *expiry) bool {
+			at := s.Arrivals.TimeOf(e.sequence, -1)
+			if at < 0 {
+				return true
+			}
+			m, exists := c.Get(e.sequence)
 			e.at += at - m.Time
-		}
+			return exists
+		})
 	}
-	heap.Init(&c.expiring)
 	c.Arrivals = s.Arrivals
 	return noted, nil
 }

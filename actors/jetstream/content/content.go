@@ -38,6 +38,7 @@ type Content struct {
 
 	ages
 	schedules schedules
+	notes     noteMemory
 	// Copied has the last sequence that was copied from each source, and CopiedFrom which of the
 	// streams with the source's name had it; empty: that is not known.
 	Copied     map[string]uint64
@@ -60,8 +61,9 @@ type Record struct {
 // New returns an empty content. first is the lowest sequence that may follow.
 func New(c server.StreamConfig, first uint64, files index.Files) *Content {
 	files.History = historyOf(&c)
-	return &Content{Index: index.New(first, files), Config: c, ages: ages{markers: map[uint64]bool{}},
-		schedules: newSchedules(), Copied: map[string]uint64{}, CopiedFrom: map[string]string{}}
+	return &Content{Index: index.New(first, files), Config: c, schedules: newSchedules(),
+		ages:   ages{lasting: index.SequenceSet{}, markers: index.SequenceSet{}},
+		Copied: map[string]uint64{}, CopiedFrom: map[string]string{}}
 }
 
 // Apply adds a record, and removes what it replaces or what exceeds the limits. The messages
@@ -91,6 +93,7 @@ func (c *Content) Apply(r *Record, rolledUp Sink) (added index.Message, removed 
 		c.RemoveMatching([]string{r.Subject}, 0, 0, collect)
 	}
 	added = c.Index.Add(r.Sequence, r.Subject, r.Size, r.Time, note)
+	c.notes.messagesIfKept++
 	c.addNote(r.Sequence, note)
 	if features.Schedules {
 		c.removeOne(c.applySchedule(r), collect)

@@ -24,8 +24,8 @@ func TestIDsInFilesAnswerLikeAMap(t *testing.T) {
 	c := New(server.StreamConfig{Duplicates: window}, 1, index.Files{FS: disk, Dir: "d"})
 	sortedFiles := func() int {
 		for c.Fit(allowed, allowed); c.NeedsSaving(); {
-			s, err := c.Save(index.SaveOptions{Epoch: func(uint64) int32 { return 1 }})
-			if err != nil || s.Run() != nil {
+			s := c.Save(index.SaveOptions{Epoch: func(uint64) int32 { return 1 }})
+			if s.Run() != nil {
 				t.Fatal("the save has failed")
 			}
 			c.Saved(s)

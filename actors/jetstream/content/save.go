@@ -1,7 +1,10 @@
 package content
 
 import (
+	"cmp"
+	"io"
 	"maps"
+	"slices"
 	"sort"
 	"time"
 
@@ -13,7 +16,7 @@ import (
 
 // extra is what is saved with the index.
 type extra struct {
-	Schedules  map[string]savedSchedule
+	Schedules  savedSchedules
 	Copied     map[string]uint64
 	CopiedFrom map[string]string
 	// LastID is the message id of the last message, and LastIDTime the time of the last one that had
@@ -30,18 +33,43 @@ type savedSchedule struct {
 	Due      time.Time
 }
 
-// Save returns what is to be written to files.
-func (c *Content) Save(o index.SaveOptions) (*index.Saving, error) {
-	e := extra{Schedules: map[string]savedSchedule{}, Copied: c.Copied, CopiedFrom: c.CopiedFrom, LastID: c.LastID, LastIDTime: c.lastIDTime}
-	e.KafkaRuns = c.kafkaRuns
-	e.LogStart = c.LogStart
-	e.IDsFrom = c.IDsFrom
-	for name, s := range c.schedules.bySubject {
-		e.Schedules[name] = savedSchedule{s.sequence, s.due}
+// savedSchedules is encoded like a map from subjects to savedSchedule, without building one.
+type savedSchedules struct {
+	from scheduleTree
+	into *schedules
+}
+
+// EncodeMsgpack implements msgpack.CustomEncoder.
+func (all *savedSchedules) EncodeMsgpack(e *msgpack.Encoder) error {
+	var saved savedSchedule
+	err := e.EncodeMapLen(all.from.Len())
+	all.from.Scan(func(s *schedule) bool {
+		saved = savedSchedule{s.sequence, time.UnixMilli(s.due)}
+		err = cmp.Or(err, e.EncodeString(s.subject), e.Encode(&saved))
+		return err == nil
+	})
+	return err
+}
+
+// DecodeMsgpack implements msgpack.CustomDecoder.
+func (all *savedSchedules) DecodeMsgpack(d *msgpack.Decoder) error {
+	count, err := d.DecodeMapLen()
+	for i := 0; i < count && err == nil; i++ {
+		var subject string
+		var saved savedSchedule
+		err = d.DecodeMulti(&subject, &saved)
+		all.into.set(subject, saved.Sequence, saved.Due)
 	}
-	var err error
-	o.Extra, err = msgpack.Marshal(&e)
-	return c.Index.Save(o), err
+	return err
+}
+
+// Save returns what is to be written to files. The schedules are encoded when that runs.
+func (c *Content) Save(o index.SaveOptions) *index.Saving {
+	e := &extra{Schedules: savedSchedules{from: c.schedules.frozen()}, Copied: maps.Clone(c.Copied),
+		CopiedFrom: maps.Clone(c.CopiedFrom), LastID: c.LastID, LastIDTime: c.lastIDTime,
+		KafkaRuns: slices.Clone(c.kafkaRuns), LogStart: c.LogStart, IDsFrom: c.IDsFrom}
+	o.Extra = func(w io.Writer) error { return msgpack.NewEncoder(w).Encode(e) }
+	return c.Index.Save(o)
 }
 
 // Open returns the content that was saved. The records after it are to be applied. It does not have
@@ -56,13 +84,13 @@ func Open(config server.StreamConfig, files index.Files, o index.OpenOptions) (*
 		return nil, err
 	}
 	c.Index = x
-	var e extra
+	e := extra{Schedules: savedSchedules{into: &c.schedules}}
 	if err := msgpack.Unmarshal(saved, &e); err != nil {
 		return nil, err
 	}
-	for name, s := range e.Schedules {
-		c.schedules.set(schedule{name, s.Sequence, s.Due})
-	}
+	messages, _ := c.Totals()
+	// The messages of saved schedules may be gone.
+	c.notes.messagesIfKept = messages + uint64(len(c.schedules.bySubject))
 	maps.Copy(c.Copied, e.Copied)
 	maps.Copy(c.CopiedFrom, e.CopiedFrom)
 	c.LastID = e.LastID
@@ -70,7 +98,7 @@ func Open(config server.StreamConfig, files index.Files, o index.OpenOptions) (*
 	c.kafkaRuns = e.KafkaRuns
 	c.LogStart = e.LogStart
 	c.IDsFrom = e.IDsFrom
-	c.SetConfig(config, Discard) // it may be another one than when it was saved
+	c.SetConfig(config, Discard) // it may be another saved than when it was saved
 	return c, nil
 }
 

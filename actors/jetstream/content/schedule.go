@@ -14,45 +14,75 @@ import (
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
-// schedule is a message that is published again at other times.
+// schedule is a message that is published again at other times. It never changes, because a save
+// reads it on another goroutine.
 type schedule struct {
 	subject  string
 	sequence uint64
-	due      time.Time
+	due      int64 // milliseconds, positive
 }
+
+// scheduleBytes is about the memory of a schedule without its subject.
+const scheduleBytes = 128
 
 // schedules are those of a stream. They may have some whose message is removed.
 type schedules struct {
-	bySubject map[string]schedule
+	bySubject map[string]*schedule
 	byDue     scheduleTree
+	bytes     int
+	// pauseEnd is when more may be due after a full round, in milliseconds.
+	pauseEnd int64
 }
 
 // scheduleTree hides the B-tree, which Go would compile again in each package that uses Content.
 type scheduleTree interface {
-	Set(schedule) (schedule, bool)
-	Delete(schedule) (schedule, bool)
-	Min() (schedule, bool)
+	Set(*schedule) (*schedule, bool)
+	Delete(*schedule) (*schedule, bool)
+	Min() (*schedule, bool)
+	Len() int
+	Scan(func(*schedule) bool)
 }
 
 //go:noinline
 func newSchedules() schedules {
-	return schedules{bySubject: map[string]schedule{}, byDue: btree.NewBTreeGOptions(func(a, b schedule) bool {
-		return cmp.Or(a.due.Compare(b.due), cmp.Compare(a.sequence, b.sequence)) < 0
+	return schedules{bySubject: map[string]*schedule{}, byDue: btree.NewBTreeGOptions(func(a, b *schedule) bool {
+		return cmp.Or(cmp.Compare(a.due, b.due), cmp.Compare(a.sequence, b.sequence)) < 0
 	}, btree.Options{NoLocks: true})}
 }
 
-// set adds a schedule, or replaces that of its subject.
-func (all *schedules) set(s schedule) {
-	all.remove(s.subject)
+// frozen returns the present schedules in constant time. Later changes copy the nodes they touch.
+//
+//go:noinline
+func (all *schedules) frozen() scheduleTree { return all.byDue.(*btree.BTreeG[*schedule]).Copy() }
+
+// set adds a schedule, or replaces the one of its subject. It is never due early.
+func (all *schedules) set(subject string, sequence uint64, due time.Time) {
+	all.remove(subject)
+	s := &schedule{strings.Clone(subject), sequence, max(due.Add(time.Millisecond-1).UnixMilli(), 1)}
 	all.bySubject[s.subject] = s
 	all.byDue.Set(s)
+	all.bytes += scheduleBytes + len(subject)
 }
 
 func (all *schedules) remove(subject string) {
-	if s, ok := all.bySubject[subject]; ok {
+	if s := all.bySubject[subject]; s != nil {
 		delete(all.bySubject, subject)
 		all.byDue.Delete(s)
+		all.bytes -= scheduleBytes + len(subject)
 	}
+}
+
+// retain removes the schedules without a message. It makes a new map, since maps never shrink.
+func (all *schedules) retain(exists func(sequence uint64) bool) {
+	kept := map[string]*schedule{}
+	for subject, s := range all.bySubject {
+		if exists(s.sequence) {
+			kept[subject] = s
+		} else {
+			all.remove(subject)
+		}
+	}
+	all.bySubject = kept
 }
 
 // cronParser reads patterns with six fields, seconds first.
@@ -89,7 +119,7 @@ func (c *Content) applySchedule(r *Record) (ended uint64) {
 	c.schedules.remove(r.Subject)
 	if pattern := Value(r.Headers, server.JSSchedulePattern); pattern != "" {
 		if due, _, ok := NextTime(pattern, Value(r.Headers, server.JSScheduleTimeZone), time.UnixMilli(r.Time)); ok {
-			c.schedules.set(schedule{r.Subject, r.Sequence, due})
+			c.schedules.set(r.Subject, r.Sequence, due)
 		}
 		return 0
 	}
@@ -103,30 +133,40 @@ func (c *Content) applySchedule(r *Record) (ended uint64) {
 		return s.sequence
 	}
 	if due, err := time.Parse(time.RFC3339Nano, next); err == nil {
-		s.due = due
-		c.schedules.set(s)
+		c.schedules.set(s.subject, s.sequence, due)
 	}
 	return 0
 }
 
-// DueSchedules returns the messages whose schedule is due, and puts them off until the message that
-// they publish is in the log.
-func (c *Content) DueSchedules(now time.Time) (due []uint64) {
-	for s, ok := c.schedules.byDue.Min(); ok && !s.due.After(now); s, ok = c.schedules.byDue.Min() {
+// DueSchedules returns up to most messages whose schedule is due, and puts them off until the
+// message that they publish is in the log. Further ones are due after a pause.
+func (c *Content) DueSchedules(now time.Time, most int) (due []uint64) {
+	all := &c.schedules
+	if now.UnixMilli() < all.pauseEnd {
+		return nil
+	}
+	for s, ok := all.byDue.Min(); ok && s.due <= now.UnixMilli(); s, ok = all.byDue.Min() {
+		if len(due) == most {
+			all.pauseEnd = now.Add(schedulePause).UnixMilli()
+			break
+		}
 		if !c.Has(s.sequence) {
-			c.schedules.remove(s.subject)
+			all.remove(s.subject)
 			continue
 		}
 		due = append(due, s.sequence)
-		s.due = now.Add(scheduleRetry)
-		c.schedules.set(s)
+		all.set(s.subject, s.sequence, now.Add(scheduleRetry))
 	}
 	slices.Sort(due)
 	return due
 }
 
-// scheduleRetry is when a schedule is tried again whose message did not get into the log.
-const scheduleRetry = 10 * time.Second
+const (
+	// scheduleRetry is when a schedule is tried again whose message did not get into the log.
+	scheduleRetry = 10 * time.Second
+	// schedulePause is the time between two rounds of schedules that are due together.
+	schedulePause = 10 * time.Millisecond
+)
 
 // ScheduledHeaders returns the headers for a message that a schedule publishes.
 func ScheduledHeaders(schedule, from []record.Header, subject string, now time.Time) (headers []record.Header) {

@@ -28,7 +28,8 @@ func (p *Publisher[R]) publishAtomic(v *View, owner string, m *Message) {
 	m.reply = ""
 	m.removeLevel()
 	part.Bytes = m.recordBytes()
-	limits := batches.AtomicConfig{Allowed: v.Definition.Stream.AllowAtomicPublish, MaxMessageBytes: v.MaxMessageBytes}
+	limits := batches.AtomicConfig{Allowed: v.Definition.Stream.AllowAtomicPublish, MaxMessageBytes: v.MaxMessageBytes,
+		IsFull: p.isFullOfBatches(v.Queues)}
 	out := p.atomic.Add(&part, *m, limits, v.Now)
 	if out.Abandoned != "" {
 		p.abandon(part.ID, out.Abandoned)
@@ -96,7 +97,8 @@ func (p *Publisher[R]) addAtomic(v *View, d *draft[R], b *atomicBatch, reply str
 	for i := range b.Messages {
 		m := &b.Messages[i]
 		id := m.header(server.JSMsgId)
-		if err := cmp.Or(check.Admit(&m.Message, p.ids[id] != nil, v.Now), p.checkIDRoom(v, id)); err != nil {
+		err := cmp.Or(check.Admit(&m.Message, p.ids[id] != nil, v.Now), p.checkMemory(v, m, id))
+		if err != nil {
 			p.refuseAtomic(v, reply, err)
 			return
 		}

@@ -167,7 +167,7 @@ func (p *Publisher[R]) addEntry(v *View, d *draft[R], e *entry[R], refusal *serv
 	case refusal != nil && e.verdict.refusal == nil:
 		p.refuseConflict(v.Name, m, refusal)
 	default:
-		refusal = cmp.Or(e.verdict.refusal, v.checkBudget(m), p.checkIDRoom(v, m.ID))
+		refusal = cmp.Or(e.verdict.refusal, v.checkBudget(m), p.checkMemory(v, m, m.ID))
 		if refusal == nil && m.Counter != nil {
 			refusal = m.count(&d.state)
 		}
@@ -177,16 +177,6 @@ func (p *Publisher[R]) addEntry(v *View, d *draft[R], e *entry[R], refusal *serv
 		}
 		p.add(d, m)
 	}
-}
-
-// checkIDRoom refuses a new id that the duplicate window cannot keep. Forgetting an older one
-// instead would store that message twice if its publisher retries.
-func (p *Publisher[R]) checkIDRoom(v *View, id string) *server.ApiError {
-	if id == "" || !v.FullOfIDs {
-		return nil
-	}
-	p.effects().RefusedIDs++
-	return server.NewJSStreamTooManyRequestsError()
 }
 
 // add adds a message to the record batch.

@@ -25,6 +25,8 @@ type Message struct {
 
 	reply   string
 	repeats *repeats // nil: the message has no id
+	// isOwn is set if the stream has made the message itself.
+	isOwn bool
 	// marker is set if the message reports that its subject has lost its last message.
 	marker bool
 	// tombstone is set if the record's value is null whatever the headers are.
@@ -162,6 +164,7 @@ func (p *Publisher[R]) enqueueOwn(v *View, m Message) (queued bool) {
 	key, ok := v.Definition.Prefix.Key(m.Subject)
 	if ok {
 		m.Key = key
+		m.isOwn = true
 		m.Time = v.Now.UnixMilli()
 		p.enqueue(&entry[R]{Message: m})
 	}

@@ -61,9 +61,11 @@ func (p *Publisher[R]) dequeue(n int) {
 // HasQueued reports whether something waits for Refill or Cut.
 func (p *Publisher[R]) HasQueued() bool { return len(p.queue) > 0 || p.overflow.bytes > 0 }
 
-// Backlog is the size of the queue and its overflow, rounded down to steps of QueuedMin. The other
-// streams of the node count that against the limit.
-func (p *Publisher[R]) Backlog() int { return (p.queued + p.overflow.bytes) / QueuedMin * QueuedMin }
+// Backlog is the size of the queue, its overflow and the open atomic batches, rounded down to steps
+// of QueuedMin. The other streams of the node count that against the limit.
+func (p *Publisher[R]) Backlog() int {
+	return (p.queued + p.overflow.bytes + p.openBytes()) / QueuedMin * QueuedMin
+}
 
 // NodeQueues are the queues of a node's streams, as one of them sees them.
 type NodeQueues struct {
