@@ -176,9 +176,13 @@ func TestImageWithoutChangesIsCompared(t *testing.T) {
 	if d := stagetest.Take[*message.DeleteReplica](s.Actor); len(d) != 1 || d[0].To.Partition.Topic != old {
 		t.Errorf("deleted were %+v", d)
 	}
-	m := stagetest.Take[*message.TopicsChanged](s.Actor)
-	if len(m) != 1 || fmt.Sprint(*m[0].Message.(*message.TopicsChanged)) != "{[old] [new t] [new]}" {
-		t.Errorf("the coordinator was sent %+v", m)
+	var sent []message.TopicsChanged
+	for _, m := range stagetest.Take[*message.TopicsChanged](s.Actor) {
+		sent = append(sent, *m.Message.(*message.TopicsChanged))
+	}
+	// The settings of groups may have changed, too.
+	if fmt.Sprint(sent) != "[{[old] [new t] [new]} {[] [] []}]" {
+		t.Errorf("the coordinator was sent %+v", sent)
 	}
 }
 
