@@ -1,7 +1,7 @@
 package node
 
 import (
-	"net/netip"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -25,7 +25,9 @@ func TestRefusedPasswordsAreNamed(t *testing.T) {
 	users := &auth.Settings{Mechanisms: []auth.Mechanism{auth.Plain(map[string]string{"guest": "hunter22"})}}
 	port := login.NewPort(login.Realm{Name: "HTTP", SASL: users}, image.Empty, n.audit)
 	for _, user := range []string{"anna", "ben", "carl", "carl", "carl", "guest"} {
-		if port.CheckOperator(access.NewPolicy(c.Layers()))(user, "hunter22", netip.MustParseAddr("192.0.2.1")) {
+		r := httptest.NewRequest("GET", "/metrics", nil)
+		r.SetBasicAuth(user, "hunter22")
+		if _, err := port.LogInOperator(access.NewPolicy(c.Layers()), r); err == nil {
 			t.Errorf("%s is let in", user)
 		}
 	}

@@ -42,11 +42,12 @@ func newFlakyIssuer(t *testing.T, status int32) *flakyIssuer {
 }
 
 // start starts a node that waits for the keys only once.
-func (i *flakyIssuer) start(t *testing.T, data string) (*Node, error) {
-	config := configured(t, data, "listeners=SASL_PLAINTEXT://127.0.0.1:0", "sasl.oauthbearer.jwks.endpoint.url="+i.url,
-		"sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER",
-		"listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config="+scramAdmin)
+func (i *flakyIssuer) start(t *testing.T, data string, more ...string) (*Node, error) {
+	config := configured(t, data, append(more, "listeners=SASL_PLAINTEXT://127.0.0.1:0",
+		"sasl.oauthbearer.jwks.endpoint.url="+i.url, "sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER",
+		"listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config="+scramAdmin)...)
 	config.Listeners[0].keys.patience = 0
+	config.otherPorts.http.sasl = config.Listeners[0].sasl // as if other machines reached the port
 	return Start(config, io.Discard)
 }
 
@@ -98,6 +99,25 @@ func TestANewNodeServesPasswordsWhileTheIssuerIsDown(t *testing.T) {
 	i.status.Store(http.StatusOK)
 	if err := i.logIn(t, n); err != nil {
 		t.Errorf("a token after the outage: %v", err)
+	}
+}
+
+func TestHTTPPortsAreUnavailableForTokensWithoutKeys(t *testing.T) {
+	i := newFlakyIssuer(t, http.StatusBadGateway)
+	n := must[*Node](t)(i.start(t, t.TempDir(), "http.listener=127.0.0.1:0", "registry.listener=127.0.0.1:0"))
+	defer n.Close()
+	for _, address := range []string{n.http.Address() + "/metrics", n.Registry() + "/subjects"} {
+		q := must[*http.Request](t)(http.NewRequest("GET", "http://"+address, nil))
+		q.Header.Set("Authorization", "Bearer "+i.token)
+		r := must[*http.Response](t)(http.DefaultClient.Do(q))
+		body := must[[]byte](t)(io.ReadAll(r.Body))
+		r.Body.Close()
+		if r.StatusCode != http.StatusServiceUnavailable || !strings.Contains(string(body), "jwks.endpoint.url") {
+			t.Errorf("%s responds with %d: %s", address, r.StatusCode, body)
+		}
+	}
+	if !n.openPorts()[0].LacksTokenKeys {
+		t.Error("the report does not show that the keys are missing")
 	}
 }
 

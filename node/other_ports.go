@@ -6,7 +6,6 @@ import (
 	nethttp "net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message/setting"
@@ -145,10 +144,7 @@ func (n *Node) httpSecurity() http.Security {
 	s.Connections = httpConnectionsMax()
 	if port.sasl != nil {
 		logins, policy := login.NewPort(port.realm(), n.currentImage, n.audit), access.NewPolicy(n.config.Layers())
-		s.Login = logins.CheckOperator(policy)
-		if port.realm().TakesTokens() {
-			s.Token = logins.CheckOperatorToken(policy)
-		}
+		s.Login = func(r *nethttp.Request) (access.Client, error) { return logins.LogInOperator(policy, r) }
 	} else if port.tls != nil {
 		s.RefuseBlocked = func(r *nethttp.Request) error {
 			who := audit.Client{Listener: port.Name, Principal: n.httpClient(r).Principal, Remote: r.RemoteAddr}
@@ -160,17 +156,12 @@ func (n *Node) httpSecurity() http.Security {
 
 // httpClient returns who has sent a request that httpSecurity has let in.
 func (n *Node) httpClient(r *nethttp.Request) access.Client {
+	if who, hasLogin := http.OperatorOf(r); hasLogin {
+		return who
+	}
 	port := n.config.otherPorts.http
 	who := access.Client{Principal: login.Anonymous, Address: access.RemoteAddress(r.RemoteAddr)}
-	switch given := login.FromRequest(r); {
-	case given.HasToken && port.realm().TakesTokens():
-		if bearer, err := port.sasl.Tokens().Bearer(time.Now(), given.Token); err == nil {
-			who.Principal = "User:" + bearer.User
-			who.Groups = bearer.Groups
-		}
-	case port.sasl != nil:
-		who.Principal = "User:" + given.User
-	case len(given.Chain) > 0:
+	if given := login.FromRequest(r); len(given.Chain) > 0 {
 		if principal, err := port.tls.principal(given.Chain[0]); err == nil {
 			who.Principal = principal
 		}

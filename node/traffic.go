@@ -17,7 +17,11 @@ func (n *Node) rackTraffic() *usage.Traffic {
 
 // usageMetrics returns the gatherer for topics, users and quotas. It needs the node's reporter.
 func (n *Node) usageMetrics() *http.Usage {
-	return http.NewUsage(n.usage.Traffic, n.reporter.history.TopicSizes, n.currentImage)
+	nameOf := func(string) string { return "" } // people's names and email addresses need a login
+	if n.config.otherPorts.http.authenticates() {
+		nameOf = func(principal string) string { return n.currentImage().NameOf(principal) }
+	}
+	return http.NewUsage(n.usage.Traffic, n.reporter.history.TopicSizes, nameOf)
 }
 
 // trafficPoller returns the function that passes to the ledger what is counted elsewhere. Only one

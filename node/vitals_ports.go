@@ -26,6 +26,7 @@ func (n *Node) openPorts() (all []vitals.Port) {
 	addListener := func(kind vitals.PortKind, l Listener, address string) {
 		add(kind, l.Name, address, l.tls != nil, l.authenticates())
 		all[len(all)-1].Tokens = l.tokens()
+		all[len(all)-1].LacksTokenKeys = l.tokens() != "" && l.sasl.Tokens().LacksKeys()
 	}
 	for i, l := range n.config.Listeners {
 		addListener(vitals.KafkaPort, l, n.listeners[i].Addr().String())

@@ -57,7 +57,8 @@ func (s *Stream) view(c stage.Context) publishing.View {
 	return publishing.View{Name: s.replica.name, Definition: &s.replica.definition, Content: s.index.content, Upstreams: &s.upstreams.state, Now: c.Now(),
 		MaxMessageBytes: int(topic.MaxMessageBytes), SegmentBytes: int(topic.SegmentBytes), Schemas: topic.Schemas,
 		Active: s.active, Deposed: s.replica.maybeDeposed(c), Incomplete: s.index.lacksEarlierRecords(),
-		FullOfIDs: s.index.isFullOfIDs(), PromotedTo: topic.PromotedTo, FullBudget: topic.FullBudget}
+		FullOfIDs: s.index.isFullOfIDs(), PromotedTo: topic.PromotedTo, FullBudget: topic.FullBudget,
+		Reserve: &s.carried.budgetReserve}
 }
 
 // publish passes a message for this partition to the publisher.

@@ -84,9 +84,8 @@ func (t *transfers) history(c stage.Context) string {
 	if img == nil { // the node stops, and the backup fails
 		return ""
 	}
-	all := config.ContentsOf(t.replica.leadership.TopicName, func(topic string) map[string]string {
-		return img.Config(message.ResourceTopic, topic)
-	})
+	topic := t.replica.leadership.TopicName
+	all := config.ContentsOf(img, topic, img.Config(message.ResourceTopic, topic))
 	if len(all.Renames) == 0 { // the messages themselves show their subjects
 		return ""
 	}

@@ -52,6 +52,7 @@ type carried struct {
 	scheduleWarnAt time.Time
 	memory         *indexMemory
 	consumerMemory *consumerMemory
+	budgetReserve  ledger.BudgetReserve
 }
 
 // Stream is the stream of one partition. It passes messages to its parts, and carries out the
@@ -244,6 +245,9 @@ func (s *Stream) setLeadership(c stage.Context, l *message.Leadership) {
 	before, led := s.replica.leadership, s.replica.leads(c)
 	s.replica.leadership = l
 	s.carried.leadership = l
+	if l.Config.FullBudget == "" {
+		s.carried.budgetReserve = ledger.BudgetReserve{}
+	}
 	switch {
 	case led && before.LeaderEpoch != l.LeaderEpoch:
 		s.reset(c)

@@ -41,7 +41,10 @@ type Block struct {
 	Name string
 	// Principals have been seen with that readable name. They stay blocked if they change it.
 	Principals []string
-	Reason     string
+	// Spared are never matched. They were super users when somebody else set the block, and could
+	// turn out to have its name.
+	Spared []string
+	Reason string
 	// By is the principal who has set the block, at Millis since 1970.
 	By     string
 	Millis int64
@@ -57,8 +60,18 @@ func (b *Block) Terms() []string {
 
 // Covers reports whether the block matches a person.
 func (b *Block) Covers(p Person) bool {
+	if slices.Contains(b.Spared, p.Principal) {
+		return false
+	}
 	own := b.Terms()
 	return slices.ContainsFunc(p.Terms(), func(term string) bool { return slices.Contains(own, term) })
+}
+
+// Spare keeps the block from matching a principal by a readable name.
+func (b *Block) Spare(principal string) {
+	if !strings.HasPrefix(b.Name, UserPrefix) && !slices.Contains(b.Spared, principal) {
+		b.Spared = append(slices.Clip(b.Spared), principal)
+	}
 }
 
 // BlockRecord sets or lifts the block with a name.
@@ -98,6 +111,7 @@ func personFields(c *codec, p *Person) {
 func blockFields(c *codec, b *Block) {
 	c.string(&b.Name)
 	list(c, &b.Principals, (*codec).string)
+	list(c, &b.Spared, (*codec).string)
 	c.string(&b.Reason)
 	c.string(&b.By)
 	number(c, &b.Millis)

@@ -18,3 +18,9 @@ const DeletedUserNote = " (the user was deleted)"
 // ConfiguredPasswordStays is the message for a deletion that leaves the user a way in.
 const ConfiguredPasswordStays = "The user can still log in with the password in the nodes' sasl.jaas.config: " +
 	"remove it there, and restart them."
+
+// MarkUsersDeleted asks the controller to set UserDeleted for names that a backup has. It deletes
+// no stored user. Results answers it, with one problem.
+type MarkUsersDeleted struct{ Names []string }
+
+func (m *MarkUsersDeleted) fields(c *codec) { list(c, &m.Names, (*codec).string) }

@@ -39,6 +39,7 @@ var newWireMessage = [...]func() WireMessage{
 	wireListGroupHolds:          func() WireMessage { return new(ListGroupHolds) },
 	wireAlterBlock:              func() WireMessage { return new(AlterBlock) },
 	wireNotePeople:              func() WireMessage { return new(NotePeople) },
+	wireMarkUsersDeleted:        func() WireMessage { return new(MarkUsersDeleted) },
 	wireGroupHoldsListed:        func() WireMessage { return new(GroupHoldsListed) },
 	wirePartitionSizes:          func() WireMessage { return new(PartitionSizes) },
 	wireMeasureBudgets:          func() WireMessage { return new(MeasureBudgets) },

@@ -142,6 +142,7 @@ const (
 	wireGroupHoldsListed
 	wireAlterBlock
 	wireNotePeople
+	wireMarkUsersDeleted
 	wirePartitionSizes
 	wireMeasureBudgets
 	wireBudgetsMeasured
@@ -161,6 +162,7 @@ func (*ListGroupHolds) tag() wireTag          { return wireListGroupHolds }
 func (*GroupHoldsListed) tag() wireTag        { return wireGroupHoldsListed }
 func (*AlterBlock) tag() wireTag              { return wireAlterBlock }
 func (*NotePeople) tag() wireTag              { return wireNotePeople }
+func (*MarkUsersDeleted) tag() wireTag        { return wireMarkUsersDeleted }
 func (*PartitionSizes) tag() wireTag          { return wirePartitionSizes }
 func (*MeasureBudgets) tag() wireTag          { return wireMeasureBudgets }
 func (*BudgetsMeasured) tag() wireTag         { return wireBudgetsMeasured }

@@ -40,7 +40,7 @@ func (p *Partition) appendVerified(c stage.Context, from stage.Caller, m *messag
 		return
 	}
 	v := p.checkSequence(b, m.TxnV2, now)
-	if l := p.replica.Leadership(); exceedsBudget(l, m, v) {
+	if l := p.replica.Leadership(); l.Config.FullBudget != "" && p.localLog().exceedsBudget(m, v) {
 		why := protocol.FullBudgetReason(l.Config.FullBudget)
 		p.refuseAppend(c, from, b, p.appendError(message.PolicyViolation, why))
 		return

@@ -6,16 +6,26 @@ import (
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
-// exceedsBudget reports whether a full budget refuses a client's batch.
+// exceedsBudget reports whether a budget that is full refuses a batch. Tombstones and dead letters
+// pass while the partition's reserve lasts.
 //
 // The retry of a stored batch is acknowledged. The batches after a refused one are out of sequence,
-// but get the budget's error too, since their producer has made no mistake. Markers, dead letters
-// and the messages of streams come from actors, and a stream refuses messages itself.
-func exceedsBudget(l *message.Leadership, m *message.Append, v producers.Verdict) bool {
-	if l.Config.FullBudget == "" || m.Client == nil || m.OnlyDeletes || v.Duplicate {
+// but get the budget's error too, since their producer has made no mistake. Markers and the
+// messages of streams come from actors, and a stream refuses messages itself.
+func (l localLog) exceedsBudget(m *message.Append, v producers.Verdict) bool {
+	bytes := int64(len(m.Batch))
+	switch {
+	case v.Duplicate:
+		return false
+	case v.Code == message.OutOfOrderSequenceNumber:
+		bytes = 0
+	case v.Code != message.OK:
 		return false
 	}
-	return v.Code == message.OK || v.Code == message.OutOfOrderSequenceNumber
+	if isLetter := m.FromClient && m.Client == nil; isLetter || m.OnlyDeletes {
+		return !l.carried.budgetReserve.Take(l.Bytes()+l.leadership.Tier.OrZero().Bytes, bytes)
+	}
+	return m.Client != nil
 }
 
 // hurryForBudget has a log under a full budget compacted if it has new records. No append may come

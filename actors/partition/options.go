@@ -86,6 +86,8 @@ type carried struct {
 	scanBytes int64
 	// appendedBytes were appended since that entry was set.
 	appendedBytes int64
+	// budgetReserve bounds the tombstones and dead letters under a full budget.
+	budgetReserve usage.BudgetReserve
 	// leastLag is the fewest records that this follower has lacked while it was unproven.
 	leastLag int64
 	// suspect: a sync has failed, and none of this log has succeeded since.

@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/partition/replica"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/log"
@@ -318,6 +319,9 @@ func (p *Partition) setLeadership(c stage.Context, m *message.Leadership) {
 	out := p.replica.UpdateLeadership(m, c.Now())
 	p.carried.Leadership = p.replica.Leadership()
 	p.retention.sweepDue = time.Time{} // retention may have changed
+	if m.Config.FullBudget == "" {
+		p.carried.budgetReserve = usage.BudgetReserve{}
+	}
 	if out.Changed || m.Config.NATSStream == "" {
 		p.compaction.deleted.forget()
 	}

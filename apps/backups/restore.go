@@ -192,7 +192,10 @@ func (r *restoration) apply(ctx context.Context, a additions, groups []backup.Gr
 	if err := r.commitGroups(ctx, groups); err != nil {
 		return err
 	}
-	return r.withProgress(ctx, r.fill)
+	if err := r.withProgress(ctx, r.fill); err != nil {
+		return err
+	}
+	return r.endInitialPasswords(ctx)
 }
 
 // unfinished adds to the error of a restore that has begun how to go on.

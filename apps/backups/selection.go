@@ -58,6 +58,7 @@ func (s selection) narrow(m *cut.Metadata) {
 	m.Saved.Credentials = nil
 	m.Saved.Quotas = nil
 	m.Saved.Blocks = nil
+	m.Saved.DeletedUsers = nil
 	m.Saved.Configs = filter(m.Saved.Configs, isOfGroup) // see addShares
 }
 

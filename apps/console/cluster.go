@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -35,6 +36,9 @@ type TokenCluster interface {
 // ErrWrongPassword does not reveal whether the user exists.
 var ErrWrongPassword = callers.ErrWrongPassword
 
+// ErrTokenUnchecked is the error of Identify while the cluster cannot check any token.
+var ErrTokenUnchecked = errors.New("the node has not got the identity provider's keys yet")
+
 // Entry is how people get in.
 type Entry struct {
 	TakesPasswords bool
@@ -64,6 +68,9 @@ type Login struct {
 	grant   *sso.Grant
 	person  *sso.Person
 	service string
+	// checkBlock returns nil once the cluster has answered that the person is not blocked. It does
+	// not wait, and is nil for other logins.
+	checkBlock func() error
 }
 
 // Clients are those of a user.

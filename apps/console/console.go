@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"net/netip"
@@ -134,12 +135,19 @@ func (c *Console) writeUnready(w http.ResponseWriter, r *http.Request, why strin
 // serveUser serves a page, an action or a stream with the rights of the request's user.
 func (c *Console) serveUser(w http.ResponseWriter, r *http.Request, entry Entry, kind Kind) {
 	s, err := c.sessionOf(r)
+	if errors.Is(err, ErrTokenUnchecked) {
+		c.writeUnready(w, r, err.Error())
+		return
+	}
 	if s == nil {
 		c.askForLogin(w, r, entry, err)
 		return
 	}
 	if reason := c.permitOf(s.login).refusal(r.URL.Path); reason != "" {
 		c.deny(w, r, s.login.Principal, reason, web.Link{Text: "Back to the overview", URL: "./"})
+		return
+	}
+	if c.refuseUnchecked(w, r, s.login) {
 		return
 	}
 	ctx, cancel := context.WithCancel(r.Context())

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/apps/security"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 const clusterName = "kafka-cluster"
@@ -40,7 +41,7 @@ func (r *reader) acl(v value) {
 		Prefix: o.get("prefix").isTrue(), Host: o.get("host").name()}
 	if who.key == "user" {
 		t.Principal = "User:" + userName(who)
-		if security.LooksLikeGroup(who.name()) && !who.isExact() {
+		if protocol.LooksLikeGroup(who.name()) && !who.isExact() {
 			who.fail("%s would be the name of a user: write principal instead of user for a group, or User:%[1]s",
 				who.name())
 		}

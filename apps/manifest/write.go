@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/apps/security"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // Write writes a manifest in Troupe's form, sorted by name. Of a secret it writes only the source.
@@ -131,7 +132,7 @@ func groupRules(acls []ACL) (groups [][]security.Rule) {
 
 func (w *writer) acl(rules []security.Rule) {
 	first := rules[0]
-	if user, ok := strings.CutPrefix(first.Principal, "User:"); ok && user != "" && !security.LooksLikeGroup(user) {
+	if user, ok := strings.CutPrefix(first.Principal, "User:"); ok && user != "" && !protocol.LooksLikeGroup(user) {
 		w.name("user", user)
 	} else {
 		w.name("principal", first.Principal)

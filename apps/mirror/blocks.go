@@ -57,7 +57,8 @@ func (c blockCopier) plan(source []protocol.Block) (changes []protocol.BlockQuer
 		}
 		b = c.copyOf(b)
 		wanted[b.Name] = true
-		have, covering := c.img.Block(b.Name), message.Block{Name: b.Name, Principals: b.Principals}
+		have := c.img.Block(b.Name)
+		covering := message.Block{Name: b.Name, Principals: b.Principals, Spared: b.Spared}
 		isMissing := func(principal string) bool { return !slices.Contains(have.Principals, principal) }
 		isCovered := func(principal string) bool { return covering.Covers(c.img.Person(principal)) }
 		switch {
@@ -65,6 +66,10 @@ func (c blockCopier) plan(source []protocol.Block) (changes []protocol.BlockQuer
 		case slices.ContainsFunc(c.superUsers, isCovered):
 			err = fmt.Errorf("%s is a super user here: run 'troupe user block' in this cluster too", b.Name)
 		default:
+			for _, principal := range c.superUsers {
+				covering.Spare(principal)
+			}
+			b.Spared = covering.Spared
 			changes = append(changes, protocol.BlockQuery{Set: &b})
 		}
 	}
@@ -83,6 +88,9 @@ func (c blockCopier) copyOf(b protocol.Block) protocol.Block {
 	}
 	for _, principal := range b.Principals {
 		renamed.Principals = append(renamed.Principals, c.names.Principal(principal))
+	}
+	for _, principal := range b.Spared {
+		renamed.Spared = append(renamed.Spared, c.names.Principal(principal))
 	}
 	return renamed
 }

@@ -25,8 +25,9 @@ func TestCopiedBlocksFollowTheSource(t *testing.T) {
 		superUsers: []string{"User:root"}}
 	changes, err := c.plan([]protocol.Block{{Name: "same"}, {Name: "grown", Principals: []string{"User:old"}},
 		{Name: "old", Reason: "left"}, {Name: "root"}, {Name: "echo", By: "mirror back of here"}})
-	want := []protocol.BlockQuery{{Set: &protocol.Block{Name: "grown", Principals: []string{"User:new"}, By: mark}},
-		{Set: &protocol.Block{Name: "new", Reason: "left", By: mark}}, {Lift: "lifted"}}
+	want := []protocol.BlockQuery{
+		{Set: &protocol.Block{Name: "grown", Principals: []string{"User:new"}, Spared: c.superUsers, By: mark}},
+		{Set: &protocol.Block{Name: "new", Reason: "left", Spared: c.superUsers, By: mark}}, {Lift: "lifted"}}
 	if !reflect.DeepEqual(changes, want) || err == nil || !strings.Contains(err.Error(), "root is a super user") {
 		t.Errorf("got %+v, %v", changes, err)
 	}

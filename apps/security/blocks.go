@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -42,8 +43,10 @@ type BlockResult struct {
 	Name    string    `json:"name"`
 	Reached []Reached `json:"reached,omitempty"`
 	// Unconfirmed are the nodes that have not reported the change.
-	Unconfirmed []int32  `json:"unconfirmed_nodes,omitempty"`
-	Warnings    []string `json:"warnings,omitempty"`
+	Unconfirmed []int32 `json:"unconfirmed_nodes,omitempty"`
+	// Fenced are the nodes that were not asked, since they are down or cut off from the controller.
+	Fenced   []int32  `json:"fenced_nodes,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Reached is one principal that a block covers.
@@ -98,14 +101,67 @@ func BlockUser(ctx context.Context, client *kgo.Client, o BlockOptions) (r Block
 	if !s.isKnown() && !o.InAdvance {
 		return r, s.errUnknown()
 	}
-	set := protocol.Block{Name: o.Name, Reason: o.Reason, Principals: s.otherPrincipals()}
-	if _, err := blocks.Ask(ctx, client, protocol.BlockQuery{Set: &set}); err != nil {
+	set, warnings, err := s.setBlock(ctx, o.Reason)
+	if err != nil {
 		return r, err
 	}
-	r.Unconfirmed = s.ask(ctx, nodePatience, func(reply protocol.BlockReply) bool { return len(reply.Blocks) > 0 })
+	r.Unconfirmed = s.ask(ctx, nodePatience, func(reply protocol.BlockReply) bool { return hasBlock(reply, set) })
 	r.Reached = s.reached()
-	r.Warnings = s.warnings()
+	r.Warnings = slices.Concat(warnings, s.warnings(), s.uncoveredPasswords(ctx, r.Reached))
+	r.noteFenced(s.fenced)
 	return r, nil
+}
+
+// setBlock stores the block with all principals that were found. If the cluster refuses that, it
+// leaves out those that only a console has reported: a false report must not prevent a block.
+func (s *blockSearch) setBlock(ctx context.Context, reason string) (set protocol.Block, warnings []string, err error) {
+	set = protocol.Block{Name: s.name, Reason: reason, Principals: s.otherPrincipals(true)}
+	_, err = blocks.Ask(ctx, s.client, protocol.BlockQuery{Set: &set})
+	proven := s.otherPrincipals(false)
+	if _, isRefusal := errors.AsType[*kerr.Error](err); !isRefusal || len(proven) == len(set.Principals) {
+		return set, nil, err
+	}
+	left := slices.DeleteFunc(set.Principals, func(principal string) bool { return slices.Contains(proven, principal) })
+	warnings = []string{fmt.Sprintf("%s has this name at a console, but is not blocked: %v", joined(left), err)}
+	set.Principals = proven
+	_, err = blocks.Ask(ctx, s.client, protocol.BlockQuery{Set: &set})
+	return set, warnings, err
+}
+
+// uncoveredPasswords warns of the users with a password that have the readable name of somebody who
+// was reached. They are not blocked too, since people can often choose that name.
+func (s *blockSearch) uncoveredPasswords(ctx context.Context, reached []Reached) (warnings []string) {
+	for _, who := range reached {
+		if who.Name == "" || strings.EqualFold(who.Name, s.name) {
+			continue
+		}
+		reply, _ := blocks.Ask(ctx, anynode.Of(s.client), protocol.BlockQuery{Find: who.Name})
+		for _, m := range reply.Matches {
+			isReached := slices.ContainsFunc(reached, func(r Reached) bool { return r.Principal == m.Principal })
+			if user := ShortPrincipal(m.Principal); m.Source == "password" && !isReached && len(reply.Blocks) == 0 {
+				warnings = append(warnings, fmt.Sprintf("the user %s has a password, and is not blocked: "+
+					"if that is the same person, run 'troupe user block %s'", user, text.Quote(user)))
+			}
+		}
+	}
+	return warnings
+}
+
+// hasBlock reports whether a node has a block with all its principals. It may have had that block
+// with fewer before.
+func hasBlock(reply protocol.BlockReply, b protocol.Block) bool {
+	isMissing := func(principal string) bool {
+		return !slices.Contains(reply.Blocks[0].Principals, principal)
+	}
+	return len(reply.Blocks) > 0 && !slices.ContainsFunc(b.Principals, isMissing)
+}
+
+func (r *BlockResult) noteFenced(nodes []int32) {
+	r.Fenced = nodes
+	if len(nodes) > 0 {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("the nodes %v are down or cut off, and apply the change only "+
+			"when they reach the controller: run 'troupe doctor'", nodes))
+	}
 }
 
 // UnblockUser lifts the block with a name, and waits until the nodes have applied that.
@@ -130,6 +186,7 @@ func UnblockUser(ctx context.Context, client *kgo.Client, name string) (r BlockR
 	for _, other := range others {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("the block %s covers the same user, and stays", text.Quote(other)))
 	}
+	r.noteFenced(s.fenced)
 	return r, nil
 }
 
@@ -181,28 +238,35 @@ func blockedAnswers(ctx context.Context, client *kgo.Client, t Target) (answers 
 	return answers
 }
 
-// readableNameNote warns if a target's user is the readable name of other principals. It is empty
-// if the client cannot find that out.
-func readableNameNote(ctx context.Context, client *kgo.Client, t Target) string {
-	name, isUser := strings.CutPrefix(t.Principal, message.UserPrefix)
-	if !isUser {
+// NameWarning returns a sentence if rules for a principal may miss the user whom they are meant
+// for. It is empty if the client cannot find that out.
+func NameWarning(ctx context.Context, client *kgo.Client, principal string) string {
+	name, isUser := strings.CutPrefix(principal, message.UserPrefix)
+	if !isUser || name == "" || name == "*" {
 		return ""
 	}
 	reply, _ := blocks.Ask(ctx, anynode.Of(client), protocol.BlockQuery{Find: name})
+	hasLoggedIn := func(m protocol.BlockMatch) bool { return m.Principal == principal && m.Listener != "" }
+	isReversed := strings.HasPrefix(name, "C=") && strings.Contains(name, ",CN=")
+	if isReversed && !slices.ContainsFunc(reply.Matches, hasLoggedIn) {
+		return "The principals of most certificates begin with CN and end with C. Check the order with " +
+			"'openssl x509 -noout -subject -nameopt RFC2253'."
+	}
 	s := blockSearch{name: name, replies: map[int32]protocol.BlockReply{0: reply}}
-	others := s.otherPrincipals()
+	others := s.otherPrincipals(true)
 	if len(others) == 0 || len(reply.Blocks) > 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s is the readable name of %s, to whom the ACLs of %s do not apply: "+
-		"test that ID, or end all access with 'troupe user block'.", name, joined(others), t.Principal)
+	return fmt.Sprintf("%s is the readable name of %s, to whom the ACLs and quotas of %s do not apply: "+
+		"use that ID, or end all access with 'troupe user block'.", name, joined(others), principal)
 }
 
 // blockSearch collects what each node knows about a name.
 type blockSearch struct {
 	client *kgo.Client
 	name   string
-	nodes  []int32
+	// nodes are asked, and fenced are not.
+	nodes, fenced []int32
 
 	// mu guards the fields below while ask runs.
 	mu sync.Mutex
@@ -216,13 +280,19 @@ func newBlockSearch(ctx context.Context, client *kgo.Client, name string) (*bloc
 	if name == "" {
 		return nil, errors.New("the name is empty")
 	}
-	about, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, anynode.Of(client))
+	q := kmsg.NewPtrDescribeClusterRequest()
+	q.IncludeFencedBrokers = true
+	about, err := q.RequestWith(ctx, anynode.Of(client))
 	if err != nil {
 		return nil, err
 	}
 	s := &blockSearch{client: client, name: name, replies: map[int32]protocol.BlockReply{}}
 	for _, b := range about.Brokers {
-		s.nodes = append(s.nodes, b.NodeID)
+		if b.IsFenced {
+			s.fenced = append(s.fenced, b.NodeID)
+		} else {
+			s.nodes = append(s.nodes, b.NodeID)
+		}
 	}
 	return s, nil
 }
@@ -293,11 +363,11 @@ func (s *blockSearch) errUnknown() error {
 		"'troupe user list', or add --in-advance", who, text.Quote(s.name))
 }
 
-// otherPrincipals returns the principals that have the name as a readable one.
-func (s *blockSearch) otherPrincipals() (all []string) {
+// otherPrincipals returns the principals that have the name as a readable one, or in another case.
+func (s *blockSearch) otherPrincipals(withVisitors bool) (all []string) {
 	for _, m := range s.matches() {
 		isTyped := m.Principal == s.name || m.Principal == message.UserPrefix+s.name
-		if !isTyped && !m.IsVisitor && strings.HasPrefix(m.Principal, message.UserPrefix) {
+		if !isTyped && (withVisitors || !m.IsVisitor) && strings.HasPrefix(m.Principal, message.UserPrefix) {
 			all = append(all, m.Principal)
 		}
 	}

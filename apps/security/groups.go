@@ -10,15 +10,13 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/sdk/admin"
 )
 
-// LooksLikeGroup reports whether a user's name could be taken for a group's principal.
-func LooksLikeGroup(name string) bool { return access.LooksLikeGroup(name) }
-
 // ShortPrincipal leaves out "User:", unless the rest would read as a group.
 func ShortPrincipal(principal string) string {
-	if name := strings.TrimPrefix(principal, "User:"); !LooksLikeGroup(name) {
+	if name := strings.TrimPrefix(principal, "User:"); !protocol.LooksLikeGroup(name) {
 		return name
 	}
 	return principal
@@ -28,7 +26,7 @@ func ShortPrincipal(principal string) string {
 func (t *Target) ParsePrincipal(who string) error {
 	t.Principal = Principal(who)
 	switch {
-	case !t.HasType && LooksLikeGroup(who):
+	case !t.HasType && protocol.LooksLikeGroup(who):
 		return fmt.Errorf("%s would be the name of a user: add --principal for the group, or write User:%[1]s", who)
 	case t.HasType && !strings.Contains(who, ":"):
 		return fmt.Errorf("--principal: %s has no type: write Group:%[1]s, or leave out the flag for a user", who)

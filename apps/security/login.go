@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/troupe-broker/troupe/internal/client/blocks"
 )
 
 // Mechanisms returns the SASL mechanisms of a client's listener. It asks with the client's own,
@@ -59,7 +61,7 @@ func HasPassword(ctx context.Context, like *kgo.Client, user, mechanism, passwor
 	for _, seed := range client.SeedBrokers() {
 		_, err = seed.Request(ctx, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})
 		if err == nil || errors.Is(err, kerr.SaslAuthenticationFailed) {
-			return err == nil, nil
+			return err == nil || blocks.IsRefusal(err), nil // only the right password reveals a block
 		}
 	}
 	return false, err

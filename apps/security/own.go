@@ -99,9 +99,6 @@ const CopiedTag = access.CopiedTag
 // CheckEffect refuses a rule that would match nothing in any cluster.
 func CheckEffect(rule Rule) error { return access.AnyLogins.CheckACL(&rule) }
 
-// CheckNewUser refuses a name that reads as a principal.
-func CheckNewUser(name string) error { return access.CheckNewUser(name) }
-
 // ValidateRules returns for each rule why the cluster would refuse it for matching nobody, or nil.
 // Kafka refuses none for that reason.
 func ValidateRules(ctx context.Context, client *kgo.Client, rules []Rule) (refusals []error, err error) {

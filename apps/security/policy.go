@@ -3,6 +3,7 @@ package security
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -85,11 +86,7 @@ func (p Policy) Decide(rules []Rule, t Target) ([]Answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	who := access.Client{Principal: t.Principal, Address: access.ParseHost(t.Host).Addr()}
-	who.Groups = access.NewGroups(t.MemberOf)
-	if strings.HasPrefix(t.Principal, message.GroupPrefix) { // a member without own rules
-		who.Principal = ""
-	}
+	who := t.user().Client()
 	answers := []Answer{}
 	for _, op := range t.Operations {
 		d := p.decider.Decide(img, who, access.Action{Operation: op, Type: t.Kind, Name: t.Name})
@@ -104,6 +101,31 @@ func (p Policy) Decide(rules []Rule, t Target) ([]Answer, error) {
 		answers = append(answers, a)
 	}
 	return answers, nil
+}
+
+// user returns who is tested. A group stands for a member without own rules.
+func (t *Target) user() access.Author {
+	who := access.Author{Principal: t.Principal, Address: access.ParseHost(t.Host).Addr(), Groups: t.MemberOf}
+	if strings.HasPrefix(t.Principal, message.GroupPrefix) {
+		who.Principal = ""
+	}
+	return who
+}
+
+// applySubjectDenies turns the right to read a topic into a refusal if a rule denies one of its
+// NATS subjects. Only a node knows all subjects that a topic can have.
+func (p Policy) applySubjectDenies(ctx context.Context, client *kgo.Client, t Target, answers []Answer) error {
+	at := slices.Index(t.Operations, kmsg.ACLOperationRead)
+	if at < 0 || t.Kind != kmsg.ACLResourceTypeTopic || !answers[at].Allowed ||
+		slices.Contains(p.SuperUsers, t.Principal) {
+		return nil
+	}
+	reply, err := askRules(ctx, client, access.Query{Reader: &access.Reader{User: t.user(), Topic: t.Name}})
+	if len(reply.ACLs) > 0 {
+		answers[at].Allowed = false
+		answers[at].Reason = access.Text(&reply.ACLs[0]) + ", which covers a NATS subject of this topic"
+	}
+	return err
 }
 
 func imageOf(rules []Rule) (*image.Image, error) {
@@ -151,5 +173,8 @@ func Test(ctx context.Context, client *kgo.Client, t Target) (answers []Answer, 
 	}
 	t.MemberOf, note = t.memberships(ctx, client, rules)
 	answers, err = policy.enforced().Decide(rules, t)
-	return answers, strings.TrimSpace(note + " " + readableNameNote(ctx, client, t)), err
+	if err == nil {
+		err = policy.applySubjectDenies(ctx, client, t, answers)
+	}
+	return answers, strings.TrimSpace(note + " " + NameWarning(ctx, client, t.Principal)), err
 }

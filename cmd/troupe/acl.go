@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/apps/security"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 func newACL() *cobra.Command {
@@ -70,6 +71,12 @@ func (p *printer) printRules(c *cobra.Command, client *kgo.Client, rules []secur
 	return p.printACLs(c, rules)
 }
 
+func warnOfName(c *cobra.Command, client *kgo.Client, principal string) {
+	if warning := security.NameWarning(c.Context(), client, principal); warning != "" {
+		printEscaped(c.ErrOrStderr(), "warning: %s\n", warning)
+	}
+}
+
 func newACLRule(verb string, permission kmsg.ACLPermissionType) *cobra.Command {
 	var b clientFlags
 	var t security.Target
@@ -100,6 +107,7 @@ func newACLRule(verb string, permission kmsg.ACLPermissionType) *cobra.Command {
 				if err != nil {
 					return err
 				}
+				warnOfName(c, client, t.Principal)
 				return b.printRules(c, client, rules)
 			})
 		},
@@ -129,7 +137,7 @@ Without the right to describe the cluster, you get the ACLs that apply to your o
 				}
 				filter = t.Applicable()
 			}
-			if security.LooksLikeGroup(user) {
+			if protocol.LooksLikeGroup(user) {
 				return usagef("--for-user %s would be the name of a user: write --for-group, or User:%[1]s", user)
 			}
 			return b.withClient(c.Context(), func(client *kgo.Client) error {

@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-broker/troupe/internal/format/saslprep"
 	"github.com/troupe-broker/troupe/internal/registry/rest"
 	"github.com/troupe-broker/troupe/node"
+	"github.com/troupe-broker/troupe/transport/kafka/auth"
 )
 
 const nodeHostsAdvice = "This console serves other machines, other names and proxies only if the operator allows it. " +
@@ -65,6 +66,9 @@ func (c ownCluster) Entry(context.Context) (entry console.Entry, err error) {
 // Identify implements console.Cluster.
 func (c ownCluster) Identify(r *http.Request) (*console.Login, error) {
 	login, err := c.port.Identify(r)
+	if errors.Is(err, auth.ErrKeysUnknown) {
+		return nil, console.ErrTokenUnchecked
+	}
 	if login == nil {
 		return nil, err
 	}

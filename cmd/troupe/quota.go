@@ -91,6 +91,7 @@ Each quota applies per node. A client that exceeds it is throttled. KB and MB ar
 				if err := security.AlterQuota(c.Context(), client, q.Entity, set, nil); err != nil {
 					return err
 				}
+				warnOfName(c, client, "User:"+q.User)
 				return q.printQuotas(c, security.Quota{Entity: q.Entity, Limits: set})
 			})
 		},

@@ -42,11 +42,11 @@ Rates cover ten seconds, and totals begin at each node's start. Other users need
 					printEscaped(c.ErrOrStderr(), "warning: %s\n", u.MissingText())
 				}
 				if throttled {
-					return b.printThrottles(c.OutOrStdout(), u.Throttles)
+					return b.printThrottles(c.OutOrStdout(), u.Throttles, u.Missing)
 				}
 				rows := map[string][]admin.UsageRow{"prefix": u.ByPrefix(prefixes...), "topic": u.TopicsOf(prefixes...),
 					"user": u.Users}
-				return b.printUsage(c.OutOrStdout(), by, rows[by])
+				return b.printUsage(c.OutOrStdout(), by, rows[by], u.Missing)
 			})
 		},
 	})
@@ -55,9 +55,16 @@ Rates cover ten seconds, and totals begin at each node's start. Other users need
 	return c
 }
 
-func (p *printer) printUsage(out io.Writer, by string, rows []admin.UsageRow) error {
+// usageJSON is the output of usage with --json.
+type usageJSON struct {
+	Rows any `json:"rows"`
+	// MissingNodes have not reported, so the true values may be higher.
+	MissingNodes []int32 `json:"missing_nodes,omitempty"`
+}
+
+func (p *printer) printUsage(out io.Writer, by string, rows []admin.UsageRow, missing []int32) error {
 	head := strings.ToUpper(by) + " " + cmp.Or(map[string]string{"user": "NAME"}[by], "STORED")
-	return p.print(out, rows, head+" IN/S OUT/S IN OUT THROTTLED", func(row func(...any)) {
+	return p.print(out, usageJSON{rows, missing}, head+" IN/S OUT/S IN OUT THROTTLED", func(row func(...any)) {
 		for _, r := range rows {
 			second := text.Bytes(r.StoredBytes)
 			if by == "user" {
@@ -69,8 +76,9 @@ func (p *printer) printUsage(out io.Writer, by string, rows []admin.UsageRow) er
 	})
 }
 
-func (p *printer) printThrottles(out io.Writer, all []admin.Throttle) error {
-	return p.print(out, all, "USER NAME CLIENT-ID HOST NODE THROTTLED AGO QUOTA", func(row func(...any)) {
+func (p *printer) printThrottles(out io.Writer, all []admin.Throttle, missing []int32) error {
+	const head = "USER NAME CLIENT-ID HOST NODE THROTTLED AGO QUOTA"
+	return p.print(out, usageJSON{all, missing}, head, func(row func(...any)) {
 		for _, t := range all {
 			row(dash(t.User), dash(t.Name), dash(t.ClientID), dash(t.Host), t.Node, text.Duration(t.Total),
 				text.Duration(t.Ago.Round(time.Second)), t.QuotaText())

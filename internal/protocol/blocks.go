@@ -28,6 +28,7 @@ type BlockQuery struct {
 type Block struct {
 	Name       string    `json:"name"`
 	Principals []string  `json:"principals,omitempty"`
+	Spared     []string  `json:"spared,omitempty"`
 	Reason     string    `json:"reason,omitempty"`
 	By         string    `json:"by,omitempty"`
 	At         time.Time `json:"at,omitzero"`

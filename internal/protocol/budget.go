@@ -71,7 +71,13 @@ type BudgetUse struct {
 }
 
 // BudgetInWords names a budget in a refusal.
-func BudgetInWords(prefix string) string { return "the budget of the prefix '" + prefix + "'" }
+func BudgetInWords(prefix string) string { return budgetWords + prefix + "'" }
+
+const budgetWords = "the budget of the prefix '"
+
+// NamesBudget reports whether a refusal is for a budget. Kafka's protocol has one error code for
+// all policies, so only the message shows that.
+func NamesBudget(refusal string) bool { return strings.Contains(refusal, budgetWords) }
 
 // FullBudgetReason returns why a record is refused under the budget of a prefix.
 func FullBudgetReason(prefix string) string {

@@ -48,6 +48,8 @@ type Metadata struct {
 	ACLs        []ACL        `json:"acls,omitempty"`
 	Quotas      []Quota      `json:"quotas,omitempty"`
 	Blocks      []Block      `json:"blocks,omitempty"`
+	// DeletedUsers are names whose initial password in a node's settings no longer counts.
+	DeletedUsers []string `json:"deleted_users,omitempty"`
 	// Configs are the dynamic settings of everything but topics, without passwords.
 	Configs []Config `json:"configs,omitempty"`
 	// Retention is that of a topic without settings of its own.
@@ -58,6 +60,7 @@ type Metadata struct {
 type Block struct {
 	Name       string    `json:"name"`
 	Principals []string  `json:"principals,omitempty"`
+	Spared     []string  `json:"spared,omitempty"`
 	Reason     string    `json:"reason,omitempty"`
 	By         string    `json:"by,omitempty"`
 	At         time.Time `json:"at"`

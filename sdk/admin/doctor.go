@@ -56,7 +56,8 @@ func (f *clusterFacts) diagnose() Diagnosis {
 	}
 	checks = append(checks, f.checkDisks, f.checkDamage, f.checkCertificates, f.checkClocks, f.checkPorts, f.checkUploads,
 		f.checkCopies, f.checkStoreAgreement, f.checkObjects, f.checkRestores, f.checkBackupAge, f.checkClientState,
-		f.checkMemory, func() []Finding { return checkRefusedCertificates(f.reports()) })
+		f.checkMemory, func() []Finding { return checkRefusedCertificates(f.reports()) },
+		func() []Finding { return checkTokenKeys(f.reports()) })
 	findings := foldClientFindings(f.withoutRestoredCommits(f.weighHolds()))
 	for _, check := range checks {
 		findings = append(findings, check()...)

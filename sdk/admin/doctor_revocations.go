@@ -26,6 +26,25 @@ func (f *clusterFacts) adviseOnUnsignedTokens() []Finding {
 	return []Finding{found}
 }
 
+// checkTokenKeys finds nodes that have started while their identity provider was down.
+func checkTokenKeys(reports []*NodeVitals) []Finding {
+	found := Finding{Kind: FindingNoTokenKeys, Severity: SeverityWarning,
+		Remedy: "Make the identity provider reachable at sasl.oauthbearer.jwks.endpoint.url. Nodes keep trying, " +
+			"and their log has the cause."}
+	for _, v := range reports {
+		if at := slices.IndexFunc(v.Ports, func(p vitals.Port) bool { return p.LacksTokenKeys }); at >= 0 {
+			found.Nodes = append(found.Nodes, v.ID)
+			found.Evidence = append(found.Evidence, fmt.Sprintf("Node %d lacks them at %s.", v.ID, v.Ports[at].Name))
+		}
+	}
+	if len(found.Nodes) == 0 {
+		return nil
+	}
+	found.Summary = "OAuth tokens cannot log in at " + nodesInWords(found.Nodes) + ", for lack of the provider's keys."
+	found.Evidence = firstLines(found.Evidence)
+	return []Finding{found}
+}
+
 // checkRevocations is a notice, since teams also revoke access to close the source after a move.
 func (m mirrorFacts) checkRevocations() []Finding {
 	var lines []string

@@ -161,6 +161,7 @@ const (
 	FindingHotPartition        FindingKind = "hot-partition"
 
 	FindingCertificateRefused FindingKind = "certificate-refused"
+	FindingNoTokenKeys        FindingKind = "no-token-keys"
 
 	FindingMemoryFull              FindingKind = "memory-full"
 	FindingTooManyProducers        FindingKind = "too-many-producers"
@@ -183,7 +184,7 @@ func sortByHarm(findings []Finding) {
 		FindingNodeDown, FindingNodeSilent, FindingNoReport, FindingNodeOnProbation, FindingNoLeader,
 		FindingBelowMinISR, FindingBelowMinRacks, FindingStoreMismatch, FindingStoreLost, FindingDamagedObject, FindingStoreDown, FindingUploadsBehind,
 		FindingDamagedLog, FindingSlowDisk, FindingDiskSaturated, FindingCertificate, FindingCertificateRefused,
-		FindingHangingTransaction, FindingBlockedRebalance, FindingStuckConsumer,
+		FindingNoTokenKeys, FindingHangingTransaction, FindingBlockedRebalance, FindingStuckConsumer,
 		FindingStateTopicExpires, FindingExpiredOnArrival, FindingUnreadRecords, FindingGrowingLag,
 		FindingMemoryFull, FindingTooManyProducers, FindingTooManyGroups, FindingTooManyTransactionalIDs,
 		FindingQueueLosesRecords, FindingQueueBacklog, FindingDeadLettersFail, FindingQueueIndexFull, FindingQueueRetention,

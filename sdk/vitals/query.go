@@ -15,7 +15,7 @@ import (
 const Tag = protocol.VitalsTag
 
 // ProbeRack is the rack in a Fetch that only looks at a record's age. A node counts such a request
-// neither as traffic nor as a client of the topic.
+// neither as traffic nor as a client of the topic, if its user may describe the cluster.
 const ProbeRack = "troupe-probe"
 
 // Limits of a query and its reply.

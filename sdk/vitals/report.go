@@ -140,6 +140,8 @@ type Port struct {
 	ConsoleLogin bool `json:"console_login,omitempty"`
 	// Tokens is empty if the port takes no OAuth tokens, or if the node's release is before 0.7.
 	Tokens TokenKind `json:"tokens,omitempty"`
+	// LacksTokenKeys is set while the port can check no token, since their issuer does not respond.
+	LacksTokenKeys bool `json:"lacks_token_keys,omitempty"`
 }
 
 // TokenKind is how a port treats OAuth tokens.

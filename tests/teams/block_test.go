@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"github.com/troupe-broker/troupe/apps/security"
+	"github.com/troupe-broker/troupe/internal/client/blocks"
+	"github.com/troupe-broker/troupe/internal/protocol"
 	"github.com/troupe-broker/troupe/tests/broker"
 	"github.com/troupe-broker/troupe/tests/issuer"
 	"github.com/troupe-broker/troupe/tests/wait"
@@ -105,6 +107,21 @@ func TestWhoMayBlockWhom(t *testing.T) {
 	n.as("operator", "user unblock ann")
 }
 
+func TestAnOperatorCannotBlockASuperUserInAdvance(t *testing.T) {
+	t.Parallel()
+	n := start(t, "super.users=User:root;User:"+idOf("ann"))
+	n.setPassword("operator", password)
+	n.troupe("acl allow operator alter cluster")
+	n.as("operator", "user block ann --in-advance")
+	if !n.accepts(n.tokenOf("ann")) || n.accepts(n.Token("ann")) {
+		t.Fatal("the block covers the super user, or not the namesake")
+	}
+	n.troupe("user block ann", "User:"+idOf("ann"))
+	if n.accepts(n.tokenOf("ann")) {
+		t.Error("the block of a super user does not apply")
+	}
+}
+
 func TestABlockOutlastsApplyRestartAndRestore(t *testing.T) {
 	t.Parallel()
 	n, backups := start(t), t.TempDir()
@@ -151,6 +168,11 @@ func TestEveryNodeKnowsTheNameAndAppliesTheBlock(t *testing.T) {
 	if open() || at(3).accepts(at(3).tokenOf("ann")) {
 		t.Error("a node serves ann after the command has ended")
 	}
+	c.Node(3).Kill()
+	wait.Until(t, patience, "the command names node 3", func() bool {
+		out := at(1).run("", "user", "block", "ann", "--user", "root", "--password-file", file(t, password))
+		return strings.Contains(out, "the nodes [3] are down or cut off")
+	})
 }
 
 func TestAMirrorCopiesAndLiftsBlocks(t *testing.T) {
@@ -165,4 +187,38 @@ func TestAMirrorCopiesAndLiftsBlocks(t *testing.T) {
 	primary.troupe("user unblock ann")
 	wait.Until(t, patience, "the standby accepts ann", func() bool { return standby.accepts(standby.tokenOf("ann")) })
 	standby.troupe("user blocks", "bob", "!ann")
+}
+
+func TestABlockReachesAllThatItNames(t *testing.T) {
+	t.Parallel()
+	n := start(t)
+	n.setPassword("ann", password)
+	service := claimsOf("service-account-billing")
+	if !n.accepts(n.tokenOf("ann")) || !n.accepts(n.Sign(service)) {
+		t.Fatal("a token is refused")
+	}
+	n.troupe("acl deny billing write topic orders", "billing is the readable name of")
+	n.troupe("quota set --for-user billing --produce 1KiB", "billing is the readable name of")
+	n.troupe("user block ann@example.com", "the user ann has a password, and is not blocked")
+	n.troupe("user block Ann", "User:ann", "!is not blocked")
+	n.as("ann", "topic list", "is blocked", "failed")
+	for given, want := range map[string]bool{password: true, "another": false} {
+		if same, err := security.HasPassword(t.Context(), n.root, "ann", "SCRAM-SHA-512", given); same != want {
+			t.Errorf("apply takes %q for the blocked user's password: %t, %v", given, same, err)
+		}
+	}
+	n.troupe("user block billing")
+	if n.accepts(n.Sign(service)) {
+		t.Error("the service account is not blocked")
+	}
+
+	for _, id := range []string{"User:" + idOf("bob"), "User:root"} { // as a console reports them
+		visitor := protocol.Visitor{Principal: id, Names: []string{"bob"}, Port: "SSO"}
+		_, err := blocks.Check(t.Context(), n.root, visitor)
+		must(t, err)
+		n.troupe("user block bob", map[bool]string{true: "", false: "!"}[id == "User:root"]+"is not blocked")
+		if n.accepts(n.Token(idOf("bob"))) {
+			t.Error("the ID that a console has reported is not blocked")
+		}
+	}
 }

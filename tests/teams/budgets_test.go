@@ -132,6 +132,31 @@ func TestTombstonesFreeAFullBudget(t *testing.T) {
 	}
 }
 
+func TestTombstonesCannotFillTheDisk(t *testing.T) {
+	t.Parallel()
+	n := start(t)
+	n.troupe("topic create pay.state -p 1 --config cleanup.policy=compact")
+	client := n.NewClient(t, byPassword("root", password), uncompressed)
+	n.fill(client, "pay.state", 20, "150KB")
+	remove := func() error {
+		tombstone := &kgo.Record{Topic: "pay.state", Key: make([]byte, 500_000)}
+		return client.ProduceSync(t.Context(), tombstone).FirstErr()
+	}
+	for range 2 { // the reserve is 1 MiB more than the partition has
+		awaitRefusal(t, func() error { return store(t, client, "pay.state", "0") })
+		must(t, errors.Join(remove(), remove(), remove()))
+		for i := 0; !errors.Is(remove(), kerr.PolicyViolation); i++ {
+			if i == 20 {
+				t.Fatal("a full budget takes 10 MB of tombstones")
+			}
+		}
+		n.troupe("budget set pay. --bytes 1GB")
+		wait.NoError(t, patience, func() error { return store(t, client, "pay.state", "0") })
+		n.troupe("budget set pay. --bytes 150KB")
+		awaitFull(t, n.root, true)
+	}
+}
+
 func TestBudgetsHoldForNATSClients(t *testing.T) {
 	t.Parallel()
 	ports, err := freeport.Find(1)

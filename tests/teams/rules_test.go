@@ -174,3 +174,32 @@ func TestMembersSeeTheirOwnRightsAndQuotas(t *testing.T) {
 	n.troupe("quota unset --for-user ann --produce")
 	member("quota list", "!1MiB", "2MiB")
 }
+
+func TestACLTestKnowsDeniedSubjects(t *testing.T) {
+	t.Parallel()
+	n := start(t)
+	n.troupe("topic create pay --config nats.subjects=salary.>")
+	n.troupe("acl allow ann all topic pay")
+	n.troupe("acl test ann read topic pay", "yes")
+	n.troupe("acl deny ann read topic salary.boss")
+	n.troupe("acl test ann read topic pay", "salary.boss, which covers a NATS subject", "failed")
+	n.troupe("acl test ann write topic pay", "yes")
+}
+
+func TestMisspelledRulesAreRefused(t *testing.T) {
+	t.Parallel()
+	n := start(t)
+	n.troupe("acl deny ann read group billing-*", "'billing-' --prefix", "failed")
+	n.troupe("acl deny ann write txn pay-*", "'pay-' --prefix", "failed")
+	n.troupe("acl deny ann read group *")
+	n.troupe("acl deny user:ann read topic a", "write ann", "failed")
+	n.troupe("quota set --for-user <default> --produce 1KiB", "--entity-default", "failed")
+	n.troupe("quota set --for-client app-* --produce 1KiB", "no wildcards", "failed")
+	n.troupe("acl deny /C=GB/O=Acme/CN=bob read topic a", `"CN=bob,O=Acme,C=GB"`, "failed")
+	n.troupe("acl deny CN=bob,O=Acme,C=GB read topic a", "!warning: The principals")
+	n.troupe("acl deny C=GB,O=Acme,CN=bob read topic a", "RFC2253")
+	if !n.accepts(n.Token("CN=eve,O=Acme,C=GB")) {
+		t.Fatal("eve cannot log in")
+	}
+	n.troupe("acl deny C=GB,O=Acme,CN=eve read topic a", `logs in as "CN=eve,O=Acme,C=GB"`, "failed")
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-broker/troupe/sdk/admin"
+	"github.com/troupe-broker/troupe/sdk/vitals"
 	"github.com/troupe-broker/troupe/tests/wait"
 	"github.com/troupe-broker/troupe/transport/freeport"
 )
@@ -24,10 +25,10 @@ import (
 // usage returns the rows of "troupe usage" by name.
 func (n *node) usage(arguments string) map[string]admin.UsageRow {
 	n.t.Helper()
-	var rows []admin.UsageRow
-	must(n.t, json.Unmarshal([]byte(n.troupe("usage --json "+arguments)), &rows))
+	var output struct{ Rows []admin.UsageRow }
+	must(n.t, json.Unmarshal([]byte(n.troupe("usage --json "+arguments)), &output))
 	byName := map[string]admin.UsageRow{}
-	for _, r := range rows {
+	for _, r := range output.Rows {
 		byName[r.Name] = r
 	}
 	return byName
@@ -82,13 +83,37 @@ func TestAMemberSeesOnlyItsOwnUsage(t *testing.T) {
 		"iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix()})
 	write(t, n.NewClient(t, byToken(token)), "ads.clicks", 10, text)
 	wait.Equal(t, patience, "ann", func() string { return n.usage("--by user")["3f2b"].ReadableName })
-	if metric(t, `user_info{name="ann",user="3f2b"`, n.Broker) != 1 {
-		t.Error("the metrics lack the readable name")
+	if metric(t, "user_info", n.Broker) != 0 {
+		t.Error("metrics without a login have a readable name")
 	}
 	login := []string{"--token-file", file(t, token)}
 	expect(t, n.run("", append([]string{"usage", "--by", "user"}, login...)...), "3f2b", "ann", "!root")
 	expect(t, n.run("", append([]string{"usage"}, login...)...), "ads.", "!secret")
 	n.troupe("usage --by team", "write prefix, topic or user", "failed")
+}
+
+func TestMetricsWithALoginHaveReadableNames(t *testing.T) {
+	t.Parallel()
+	n := start(t, "http.security.protocol=SASL_PLAINTEXT", "allow.everyone.if.no.acl.found=true")
+	n.createTopics("ads.clicks")
+	write(t, n.NewClient(t, byToken(n.tokenOf("ann"))), "ads.clicks", 1, text)
+	wait.Until(t, patience, "the metrics have the name", func() bool {
+		_, all := send(t, "", "http://root:"+password+"@"+n.HTTP+"/metrics", "", "")
+		return strings.Contains(all, `troupe_user_info{name="ann",user="`+idOf("ann"))
+	})
+}
+
+func TestOnlyAnOperatorsProbeIsNoTraffic(t *testing.T) {
+	t.Parallel()
+	n := start(t)
+	n.createTopics("ads.clicks")
+	n.troupe("acl allow ann read topic ads.clicks")
+	for _, login := range []kgo.Opt{byPassword("root", password), byToken(n.Token("ann"))} {
+		read(t, n.NewClient(t, login, kgo.Rack(vitals.ProbeRack), kgo.ConsumeTopics("ads.clicks")), 1)
+	}
+	size := n.usage("--by topic")["ads.clicks"].BytesIn
+	n.expectCounts("user", "ann", "out", size, 1)
+	n.expectCounts("topic", "ads.clicks", "out", size, 1)
 }
 
 func TestABackupIsNotBilledToTheTeam(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 func TestEachScraperGetsANewCounterAsZeroOnce(t *testing.T) {
 	ledger := usage.NewTraffic(1)
-	u := NewUsage(ledger, func() []TopicSize { return nil }, image.Empty)
+	u := NewUsage(ledger, func() []TopicSize { return nil }, image.Empty().NameOf)
 	expect := func(host string, want float64) {
 		t.Helper()
 		families, _ := u.GatherFor(Scraper{Host: host})

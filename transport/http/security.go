@@ -1,22 +1,23 @@
 package http
 
 import (
+	"context"
 	"crypto/tls"
+	"errors"
 	"net/http"
-	"net/netip"
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/transport/audit"
+	"github.com/troupe-broker/troupe/transport/login"
 )
 
 // Security protects the server. The zero value lets everybody read everything, without encryption.
 // /healthz and /readyz need no login, certificate or TLS, since probes often have none.
 type Security struct {
 	TLS *tls.Config // nil: connections are not encrypted
-	// Login checks a user and a password. nil: clients need none.
-	Login func(user, password string, from netip.Addr) bool
-	// Token checks the bearer token of a request, in place of Login. nil: tokens do not count.
-	Token func(*http.Request) bool
+	// Login returns the operator who has sent a request with a password or a token. nil: clients
+	// need neither.
+	Login func(*http.Request) (access.Client, error)
 	// RefuseBlocked returns an error if a certificate is the login, and its user is blocked. It may
 	// be nil.
 	RefuseBlocked func(*http.Request) error
@@ -56,12 +57,29 @@ func (s *Security) checkCertificate(w http.ResponseWriter, r *http.Request) bool
 	return false
 }
 
-// checkLogin reports whether a request has the password or the token of an operator.
-func (s *Security) checkLogin(r *http.Request) bool {
-	if user, password, given := r.BasicAuth(); given {
-		return s.Login(user, password, access.RemoteAddress(r.RemoteAddr))
+type operatorKey struct{}
+
+// OperatorOf returns the result of Security.Login for a request that is served.
+func OperatorOf(r *http.Request) (who access.Client, hasLogin bool) {
+	who, hasLogin = r.Context().Value(operatorKey{}).(access.Client)
+	return who, hasLogin
+}
+
+// logIn returns the request with its operator. It returns nil after it has responded.
+func (s *Security) logIn(w http.ResponseWriter, r *http.Request) *http.Request {
+	if s.Login == nil {
+		return r
 	}
-	return s.Token != nil && s.Token(r)
+	switch who, err := s.Login(r); {
+	case err == nil:
+		return r.WithContext(context.WithValue(r.Context(), operatorKey{}, who))
+	case errors.Is(err, login.ErrKeysUnknown):
+		writeText(w, http.StatusServiceUnavailable, err.Error())
+	default:
+		w.Header().Set("WWW-Authenticate", `Basic realm="troupe", charset="UTF-8"`)
+		writeText(w, http.StatusUnauthorized, "log in with a user who may describe the cluster")
+	}
+	return nil
 }
 
 // protect asks for the certificate and the login that clients need before it serves.
@@ -70,9 +88,8 @@ func (s *Security) protect(next http.Handler) http.Handler {
 		if !s.checkCertificate(w, r) {
 			return
 		}
-		if s.Login != nil && !s.checkLogin(r) {
-			w.Header().Set("WWW-Authenticate", `Basic realm="troupe", charset="UTF-8"`)
-			writeText(w, http.StatusUnauthorized, "log in with a user who may describe the cluster")
+		r = s.logIn(w, r)
+		if r == nil {
 			return
 		}
 		if s.RefuseBlocked != nil {

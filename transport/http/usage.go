@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
-	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message/usage"
 )
 
@@ -18,7 +17,7 @@ import (
 type Usage struct {
 	traffic  *usage.Traffic
 	sizes    func() []TopicSize
-	image    func() *image.Image
+	nameOf   func(principal string) string
 	scrapers scrapers
 }
 
@@ -28,9 +27,9 @@ type TopicSize struct {
 	Bytes int64
 }
 
-// NewUsage returns the gatherer for a ledger. image has the readable names of users.
-func NewUsage(traffic *usage.Traffic, sizes func() []TopicSize, image func() *image.Image) *Usage {
-	return &Usage{traffic: traffic, sizes: sizes, image: image,
+// NewUsage returns the gatherer for a ledger. nameOf returns a readable name, or an empty one.
+func NewUsage(traffic *usage.Traffic, sizes func() []TopicSize, nameOf func(principal string) string) *Usage {
+	return &Usage{traffic: traffic, sizes: sizes, nameOf: nameOf,
 		scrapers: scrapers{began: time.Now(), last: map[Scraper]scrape{}}}
 }
 
@@ -65,7 +64,8 @@ var (
 		"troupe_throttled_seconds_total for which Kafka clients of a topic were delayed. The topics of one request " +
 		"share its delay by their bytes.", dto.MetricType_COUNTER, []string{"topic"}}
 	userInfoMetric = usageMetric{"troupe_user_info", "1, with the readable name of a user that has other series and " +
-		"whose token has one.", dto.MetricType_GAUGE, []string{"name", "user"}}
+		"whose token has one. Absent unless the HTTP port requires a login.",
+		dto.MetricType_GAUGE, []string{"name", "user"}}
 
 	directionLabel = "direction"
 	directionPairs = [2]*dto.LabelPair{
@@ -163,9 +163,9 @@ func (u *Usage) gatherNames(flows map[string]*usage.Entry[usage.Flow],
 		users = append(users, user)
 	}
 	slices.Sort(users)
-	family, img, value := userInfoMetric.family(), u.image(), &dto.Gauge{Value: new(1.0)}
+	family, value := userInfoMetric.family(), &dto.Gauge{Value: new(1.0)}
 	for _, user := range slices.Compact(users) {
-		if name := img.NameOf("User:" + user); name != "" {
+		if name := u.nameOf("User:" + user); name != "" {
 			labels := userInfoMetric.pairs(strings.ToValidUTF8(name, "?"), user)
 			family.Metric = append(family.Metric, &dto.Metric{Label: labels, Gauge: value})
 		}

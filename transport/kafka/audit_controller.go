@@ -51,6 +51,8 @@ func auditControllerRequest(r *Request, ask any) {
 		auditEach(m.Filters, false, r.auditACLFilter)
 	case *message.AlterSCRAMCredentials:
 		auditCredentials(r, m)
+	case *message.MarkUsersDeleted:
+		r.auditCluster("end the initial passwords of %d deleted users", len(m.Names))
 	case *message.AlterBlock:
 		auditBlock(r, m)
 	case *message.AlterDelegationToken:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -30,7 +31,7 @@ func refuseBlockQuery(c stage.Context, q ownRequest, p message.Problem) {
 
 func onSetBlock(q ownRequest, c stage.Context, query *protocol.BlockQuery) {
 	given := query.Set
-	b := message.Block{Name: given.Name, Principals: given.Principals, Reason: given.Reason,
+	b := message.Block{Name: given.Name, Principals: given.Principals, Spared: given.Spared, Reason: given.Reason,
 		By: cmp.Or(given.By, q.Principal()), Millis: cmp.Or(given.At, c.Now()).UnixMilli()}
 	alterBlock(c, q, &message.AlterBlock{Block: b})
 }
@@ -48,7 +49,7 @@ func alterBlock(c stage.Context, q ownRequest, m *message.AlterBlock) {
 	m.Client = personOf(q.Request)
 	p := q.Image.Require(message.MessageLevel(m), "A block")
 	if p.Code == message.OK {
-		p = checkOutranks(q.Request, &m.Block)
+		p = protectSuperUsers(q.Request, &m.Block)
 	}
 	if p.Code != message.OK {
 		refuseBlockQuery(c, q, p)
@@ -59,10 +60,14 @@ func alterBlock(c stage.Context, q ownRequest, m *message.AlterBlock) {
 	})
 }
 
-// checkOutranks refuses a block that covers a super user, unless the client is one.
-func checkOutranks(r *Request, b *message.Block) message.Problem {
+// protectSuperUsers refuses a block that covers a super user, unless the client is one. Such a
+// client's block also spares the other super users, since a later token can reveal further names.
+func protectSuperUsers(r *Request, b *message.Block) message.Problem {
 	for _, principal := range setting.SuperUsers(r.Layers().Text("super.users")) {
 		if !b.Covers(r.Image.Person(principal)) {
+			if r.outrankedBy(principal) {
+				b.Spare(principal)
+			}
 			continue
 		}
 		if code := r.checkActsFor(principal, access.OnCluster(kmsg.ACLOperationAlter)); code != message.OK {
@@ -86,7 +91,7 @@ func auditBlock(r *Request, m *message.AlterBlock) {
 }
 
 func describeBlock(b *message.Block) protocol.Block {
-	return protocol.Block{Name: b.Name, Principals: b.Principals, Reason: b.Reason, By: b.By,
+	return protocol.Block{Name: b.Name, Principals: b.Principals, Spared: b.Spared, Reason: b.Reason, By: b.By,
 		At: time.UnixMilli(b.Millis).UTC()}
 }
 
@@ -123,6 +128,7 @@ func onFindBlocked(q ownRequest, c stage.Context, query *protocol.BlockQuery) {
 			reply.Blocks = []protocol.Block{describeBlock(&b)}
 		}
 		b.Principals = slices.Clone(b.Principals)
+		b.Spared = nil // a super user's block of this name would reach them
 		for p := range img.People() {
 			if b.Covers(p) {
 				b.Principals = append(b.Principals, p.Principal)
@@ -131,7 +137,8 @@ func onFindBlocked(q ownRequest, c stage.Context, query *protocol.BlockQuery) {
 		reply.Matches = opts.Audit.Roster().Covered(&b)
 		for principal, source := range storedPrincipals(img, layers, opts.ConfiguredUsers) {
 			m := protocol.BlockMatch{Principal: principal, Source: source}
-			if b.Covers(message.Person{Principal: principal}) && !slices.Contains(reply.Matches, m) {
+			isOtherCase := source == "password" && strings.EqualFold(principal, message.UserPrefix+b.Name)
+			if (isOtherCase || b.Covers(message.Person{Principal: principal})) && !slices.Contains(reply.Matches, m) {
 				reply.Matches = append(reply.Matches, m)
 			}
 		}

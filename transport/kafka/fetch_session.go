@@ -66,7 +66,7 @@ func (k *connection) readFetch(c stage.Context, r *Request) (*fetch, message.Cod
 	f.cause = usage.FetchWithoutRack
 	if r.Version >= followerFetchVersion {
 		rack := d.text()
-		f.isProbe = string(rack) == vitals.ProbeRack
+		f.isProbe = string(rack) == vitals.ProbeRack && r.mayCluster(kmsg.ACLOperationDescribe)
 		f.hold = cut.ParseHeldRack(rack)
 		if f.hold != nil || string(rack) == cut.BackupRack { // such a rack is no place
 			// Any client can name it, but only one with a backup's right spares the topic's team.

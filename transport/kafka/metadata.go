@@ -93,9 +93,8 @@ func respondMetadata(c stage.Context, r *Request, q *kmsg.MetadataRequest) {
 func reportTopicLimits(resp *kmsg.MetadataResponse, created *message.TopicsCreated) {
 	isLimited := map[string]bool{}
 	for _, t := range created.Results {
-		isOfBudget := strings.Contains(t.Message, strings.TrimSuffix(protocol.BudgetInWords(""), "'"))
 		isLimited[t.Name] = t.Code == message.PolicyViolation &&
-			(isOfBudget || strings.Contains(t.Message, "topic.limit."))
+			(protocol.NamesBudget(t.Message) || strings.Contains(t.Message, "topic.limit."))
 	}
 	for i, t := range resp.Topics {
 		if t.ErrorCode == int16(message.UnknownTopicOrPartition) && t.Topic != nil && isLimited[*t.Topic] {

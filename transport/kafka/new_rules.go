@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -46,7 +47,7 @@ func (n newRules) checkACL(a *message.ACL) message.Problem {
 	if n.isLenient || isMalformed || n.r.Image.HasACL(a) {
 		return message.Problem{}
 	}
-	if err := n.logins.CheckACL(a); err != nil {
+	if err := cmp.Or(n.logins.CheckACL(a), n.checkACLSpelling(a)); err != nil {
 		return matchesNobody(message.InvalidRequest, "The ACL would have no effect", err)
 	}
 	if strings.Contains(a.Host, "/") { // an older node would let the subnet pass a deny
@@ -60,7 +61,8 @@ func (n newRules) checkQuota(e *message.AlterQuotaEntry) message.Problem {
 	if n.isLenient || !slices.ContainsFunc(e.Ops, func(op message.QuotaOp) bool { return !op.Remove }) {
 		return message.Problem{}
 	}
-	return matchesNobody(message.InvalidRequest, "The quota would limit nobody", n.logins.CheckQuota(e.Entity))
+	err := cmp.Or(n.logins.CheckQuota(e.Entity), n.checkQuotaSpelling(e.Entity))
+	return matchesNobody(message.InvalidRequest, "The quota would limit nobody", err)
 }
 
 // checkUser passes a new password of an existing user.
@@ -68,7 +70,7 @@ func (n newRules) checkUser(c *message.SCRAMCredential) message.Problem {
 	if n.isLenient || n.logins.HasUser(c.User) {
 		return message.Problem{}
 	}
-	return matchesNobody(message.UnacceptableCredential, "The user's name is refused", access.CheckNewUser(c.User))
+	return matchesNobody(message.UnacceptableCredential, "The user's name is refused", protocol.CheckNewUser(c.User))
 }
 
 func matchesNobody(code message.Code, what string, err error) message.Problem {

@@ -58,6 +58,7 @@ var ownCases = []ownCase{
 	{10200, "", `{"later":1}`, "alter lease"},
 
 	{10900, "Check", `{"check":[{}]}`, "alter lease"},
+	{10900, "Reader", `{"reader":{}}`, "describe lease"},
 	{10900, "ACLs", `{"acls":true}`, ""},
 	{10900, "Quotas", `{"quotas":true}`, ""},
 	{10900, "Decide", `{"decide":[{}]}`, ""},
@@ -65,6 +66,7 @@ var ownCases = []ownCase{
 
 	{10300, "Status", `{"status":{}}`, "alter lease"},
 	{10300, "Rights", `{"rights":{}}`, "alter lease"},
+	{10300, "DeletedUsers", `{"deleted_users":["ann"]}`, "alter lease"},
 	{10300, "TakeOver", `{"take_over":true}`, "alter lease"},
 	{10300, "Begin", `{"begin":{}}`, "alter lease"},
 	{10300, "Append", `{"append":{}}`, "alter lease"},

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
+	"github.com/troupe-broker/troupe/transport/nats/rights"
 )
 
 // rulesQuery is a request with access.QueryTag.
@@ -67,6 +68,14 @@ func (q rulesQuery) check(c stage.Context, query *access.Query) {
 	for i := range query.Check {
 		p := rules.checkACL(&query.Check[i])
 		reply.Verdicts = append(reply.Verdicts, access.Verdict{Allowed: p.Code == message.OK, Reason: p.Message})
+	}
+	q.reply(c, reply)
+}
+
+func (q rulesQuery) findSubjectDeny(c stage.Context, query *access.Query) {
+	var reply access.Reply
+	if rule := rights.DeniedSubjectOf(q.Image, query.Reader.User.Client(), query.Reader.Topic); rule != nil {
+		reply.ACLs = []message.ACL{*rule}
 	}
 	q.reply(c, reply)
 }

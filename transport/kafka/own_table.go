@@ -39,6 +39,7 @@ var ownTags = []ownTag{
 			{name: "State", needs: toAlterCluster, handle: typed(restoreQuery.saveState)},
 			{name: "Share", needs: toAlterCluster, handle: typed(restoreQuery.saveShare)},
 			{name: "Users", needs: toAlterCluster, handle: typed(restoreQuery.addUsers)},
+			{name: "DeletedUsers", needs: toAlterCluster, handle: typed(restoreQuery.markDeleted)},
 			{name: "Finish", needs: toAlterCluster, handle: typed(restoreQuery.finish)},
 			{name: anyQuery, needs: toAlterCluster, handle: refuseUnknown},
 		},
@@ -87,6 +88,7 @@ var ownTags = []ownTag{
 		toDecode: noNeeds, refuse: refuseRulesQuery,
 		operations: []ownOperation{
 			{name: "Check", needs: toAlterCluster, handle: typed(rulesQuery.check)},
+			{name: "Reader", needs: needs{right: kmsg.ACLOperationDescribe}, handle: typed(rulesQuery.findSubjectDeny)},
 			// These replies are only about the client's own login.
 			{name: "ACLs", needs: noNeeds, handle: typed(rulesQuery.listACLs)},
 			{name: "Quotas", needs: noNeeds, handle: typed(rulesQuery.listQuotas)},

@@ -76,3 +76,44 @@ func (q restoreQuery) addCredentials(c stage.Context, users []restoring.User, me
 		then(c)
 	})
 }
+
+// markDeleted ends the initial passwords of users that the cluster of a backup had deleted.
+func (q restoreQuery) markDeleted(c stage.Context, query *restoring.Query) {
+	ask := &message.MarkUsersDeleted{Names: query.DeletedUsers}
+	p := q.Image.Require(message.MessageLevel(ask), "Restoring the deletion of a user")
+	for i := 0; i < len(ask.Names) && p.Code == message.OK; i++ {
+		p = q.checkDeleted(ask.Names[i])
+	}
+	if p.Code != message.OK {
+		q.reply(c, restoring.Reply{Problem: p})
+		return
+	}
+	askController(c, q.Request, ask, adminTimeout, func(c stage.Context, results *message.Results, p message.Problem) {
+		q.reply(c, restoring.Reply{Problem: problems(results, p, 1)[0]})
+	})
+}
+
+// checkDeleted refuses to end the initial password of a super user, unless the client is one. The
+// client's own password ends only if somebody else can take over.
+func (q restoreQuery) checkDeleted(user string) message.Problem {
+	principal := message.UserPrefix + user
+	if code := q.checkActsFor(principal, access.OnCluster(kmsg.ACLOperationAlter)); code != message.OK {
+		return message.Problem{Code: code, Message: user + " is in super.users: only a super user may delete it."}
+	}
+	if principal == q.Principal() && !q.Image.User(user).Exists && !hasStoredAdministrator(q.Request) {
+		return message.Problem{Code: message.PolicyViolation, Message: "No other super user has a password."}
+	}
+	return message.Problem{}
+}
+
+// hasStoredAdministrator reports whether a stored user who is not blocked has all rights.
+func hasStoredAdministrator(r *Request) bool {
+	policy := r.conn.opts.policy
+	for c := range r.Image.Credentials() {
+		who := message.Person{Principal: message.UserPrefix + c.User}
+		if (policy == nil || policy.IsSuperUser(who.Principal)) && r.Image.BlockOf(who) == nil {
+			return true
+		}
+	}
+	return false
+}

@@ -121,7 +121,7 @@ func (a authoredChange) readable(topics []string) []string {
 		topics = append([]string{a.Name}, topics...)
 	}
 	topics = slices.DeleteFunc(slices.Clone(topics), func(name string) bool {
-		return !r.conn.opts.policy.AuthorMay(r.Image, a.author, kmsg.ACLOperationRead, name)
+		return !r.viewer().may(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, name)
 	})
 	return topics[:min(len(topics), authorTopicsMax)]
 }

@@ -92,6 +92,9 @@ func (c *checker) byToken(ctx context.Context, l *Login, realm Realm, given Cred
 			bearer, err = rules.Bearer(time.Now(), given.Token)
 		}
 	}
+	if err != nil && rules.LacksKeys() {
+		return ErrKeysUnknown
+	}
 	if err != nil {
 		c.audit.LoginFailed(c.client(given, ""), bearer.User, "OAUTHBEARER: "+err.Error())
 		sleep(ctx, realm.SASL.FailureDelay)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/transport/kafka/auth"
 )
 
 // Anonymous is the principal of a client without a login.
@@ -32,6 +33,9 @@ const (
 	// ErrEnded is for the use of a Login that is no longer valid.
 	ErrEnded Refusal = "the login has ended"
 )
+
+// ErrKeysUnknown is no Refusal: the token may be right, and its client should try again.
+var ErrKeysUnknown = auth.ErrKeysUnknown
 
 // Credentials are what a client has sent. Only Chain has been checked, by the TLS handshake.
 type Credentials struct {

@@ -8,8 +8,6 @@ import (
 	"net/netip"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
@@ -71,22 +69,6 @@ func (p *Port) LogIn(r *http.Request, admit func() error) (l *Login, err error) 
 // CheckPassword reports whether a password is right. It does not delay a refusal.
 func (p *Port) CheckPassword(user, password string, from netip.Addr) bool {
 	return p.byPassword(&Login{}, user, password, from, admitAll) == nil
-}
-
-// CheckOperator returns CheckPassword for users who may also describe the cluster.
-func (p *Port) CheckOperator(policy *access.Policy) func(user, password string, from netip.Addr) bool {
-	return func(user, password string, from netip.Addr) bool {
-		if !p.CheckPassword(user, password, from) {
-			return false
-		}
-		who := access.Client{Principal: "User:" + user, Address: from}
-		right := access.OnCluster(kmsg.ACLOperationDescribe)
-		d := policy.Decide(p.image(), who, right)
-		if !d.Allowed {
-			p.audit.Denied(audit.Client{Listener: p.name, Principal: who.Principal, Remote: from.String()}, "GET", right, d.String())
-		}
-		return d.Allowed
-	}
 }
 
 // byPassword gives the login the principal of a user. A proven password takes no long time, and has

@@ -20,8 +20,9 @@ import (
 // listener's key is derived from the cluster's secret and the endpoint's token, so the other end
 // knows which key to expect. It then proves itself with the token, as on every stream.
 //
-// The sender chooses, and the listener tells TLS from a plain stream by the first byte. So nodes
-// with different settings, or of the previous release, still reach each other.
+// The sending node decides whether a stream is encrypted. The listener accepts both kinds, and
+// recognizes TLS by the first byte. So a node can still connect to one that has another setting or
+// runs the previous release.
 
 // tlsHandshakeRecord is the first byte of a TLS connection. No handshakeMagic begins with it.
 const tlsHandshakeRecord = 0x16

@@ -58,6 +58,8 @@ func (u *user) logIn() error {
 	case err == nil:
 		u.client.Principal = proven.Principal
 		u.client.Groups = proven.Groups
+	case errors.Is(err, login.ErrKeysUnknown):
+		return subjects.Errorf(subjects.Unavailable, "Tokens cannot be checked: %v", err)
 	case refusal == login.ErrCertificate:
 		return subjects.Errorf(Forbidden, "The certificate gives no user: see ssl.principal.mapping.rules")
 	case isRefusal:

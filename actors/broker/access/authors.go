@@ -35,10 +35,14 @@ func DecodeAuthors(stored string) (all []Author) {
 	return all
 }
 
+// Client returns the author as the rules see it.
+func (a Author) Client() Client {
+	return Client{Principal: a.Principal, Address: a.Address, Groups: NewGroups(a.Groups)}
+}
+
 // AuthorMay reports whether an author may do something to a topic now.
 func (p *Policy) AuthorMay(img *image.Image, a Author, op kmsg.ACLOperation, topic string) bool {
-	who := Client{Principal: a.Principal, Address: a.Address, Groups: NewGroups(a.Groups)}
-	return p.Decide(img, who, Action{op, kmsg.ACLResourceTypeTopic, topic}).Allowed
+	return p.Decide(img, a.Client(), Action{op, kmsg.ACLResourceTypeTopic, topic}).Allowed
 }
 
 // AuthorMustRead reports whether the author of a setting needs the right to read the topics of a

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/internal/format/claim"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // Logins describes who can log in to a cluster. Its methods refuse new rules that would match
@@ -47,7 +48,7 @@ func (l Logins) checkPrincipal(principal string) error {
 		return fmt.Errorf("the principal %s has no name: add one, or write User:* for everybody", principal)
 	case kind == "Group":
 		return l.checkGroup(name)
-	case name == "*" || LooksLikeGroup(name): // User:Group:ops is how rules name such a user
+	case name == "*" || protocol.LooksLikeGroup(name): // User:Group:ops is how rules name such a user
 		return nil
 	default:
 		return l.checkUser(name)
@@ -91,11 +92,6 @@ func (l Logins) checkUser(name string) error {
 
 // isList reports whether a name has commas, and is no distinguished name.
 func isList(name string) bool { return strings.Contains(name, ",") && !strings.ContainsAny(name, `=\`) }
-
-// LooksLikeGroup reports whether a user's name could be taken for a group's principal.
-func LooksLikeGroup(name string) bool {
-	return strings.HasPrefix(strings.ToLower(name), strings.ToLower(message.GroupPrefix))
-}
 
 // patternSigns are in lists, globs and regular expressions, and in no topic's name. Other signs
 // pass, since a rule for a topic can also name a subject of NATS or of the schema registry.
@@ -169,7 +165,7 @@ func (l Logins) CheckQuota(e message.QuotaEntity) (err error) {
 		case part.Type == "ip":
 			err = cmp.Or(err, checkQuotaAddress(*part.Name))
 		case part.Type != "user", l.HasUser(*part.Name):
-		case LooksLikeGroup(*part.Name):
+		case protocol.LooksLikeGroup(*part.Name):
 			return fmt.Errorf("a quota is for one user, and none is called %q: "+
 				"set one for each member, or the default for all users", *part.Name)
 		case *part.Name == "*":
@@ -191,19 +187,6 @@ func checkQuotaAddress(text string) error {
 		return fmt.Errorf("no client has the address %s: set the default for all addresses", text)
 	case normal.String() != text && (a.Zone() == "" || a.String() != text):
 		return fmt.Errorf("clients with the address %s are known as %s: write that", text, normal)
-	}
-	return nil
-}
-
-// CheckNewUser refuses a name that the rules for a user would miss, since it reads as a principal.
-func CheckNewUser(name string) error {
-	switch {
-	case strings.HasPrefix(name, userPrefix):
-		return fmt.Errorf("its principal would be User:%s: leave out User: before the name", name)
-	case LooksLikeGroup(name):
-		return errors.New("groups come from the identity provider, and have no passwords: choose another name")
-	case name == "*":
-		return errors.New("* stands for everybody in rules: choose another name")
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 func pick[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
@@ -190,6 +191,6 @@ func TestARefusedQuotaOrUserGetsItsRemedy(t *testing.T) {
 	}
 	for name, remedy := range map[string]string{"ann": "", "a, b": "", "User:bob": "leave out User:",
 		"Group:ops": "identity provider", "*": "everybody"} {
-		expectRefusal(t, name, CheckNewUser(name), remedy)
+		expectRefusal(t, name, protocol.CheckNewUser(name), remedy)
 	}
 }

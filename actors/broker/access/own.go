@@ -26,7 +26,8 @@ const (
 	QueryItemsMax = 50
 )
 
-// Query asks a node about rules. All but Check are about the client's own login, and need no right.
+// Query asks a node about rules. ACLs, Quotas and Decide are about the client's own login, and need
+// no right.
 type Query struct {
 	// ACLs and Quotas ask for the rules that apply to the login.
 	ACLs   bool `json:"acls,omitempty"`
@@ -35,6 +36,14 @@ type Query struct {
 	Decide []Action `json:"decide,omitempty"`
 	// Check asks whether new rules would be refused for matching nobody.
 	Check []message.ACL `json:"check,omitempty"`
+	// Reader asks for a rule that denies a user a NATS subject of a topic. Reply.ACLs has it.
+	Reader *Reader `json:"reader,omitempty"`
+}
+
+// Reader is a user who reads a topic.
+type Reader struct {
+	User  Author `json:"user"`
+	Topic string `json:"topic"`
 }
 
 // Reply answers a Query.

@@ -2,6 +2,7 @@ package image
 
 import (
 	"iter"
+	"slices"
 	"strings"
 
 	"github.com/troupe-broker/troupe/actors/message"
@@ -40,10 +41,11 @@ func (i *Image) BlockOf(p message.Person) *message.Block {
 		var found *message.Block
 		prefix := term + "\x00"
 		i.blocks.byTerm.Ascend(prefix, func(key string, b *message.Block) bool {
-			if strings.HasPrefix(key, prefix) {
+			hasTerm := strings.HasPrefix(key, prefix)
+			if hasTerm && !slices.Contains(b.Spared, p.Principal) {
 				found = b
 			}
-			return false
+			return hasTerm && found == nil
 		})
 		if found != nil {
 			return found

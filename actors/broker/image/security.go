@@ -80,6 +80,9 @@ func (i *Image) scanACLs(kind kmsg.ACLResourceType, pattern kmsg.ACLResourcePatt
 // The greatest pattern that is not above name is either a prefix of it, or has a first byte that
 // differs. No prefix of name beyond that byte is a pattern, since it would be greater.
 func (i *Image) longestPrefix(kind kmsg.ACLResourceType, name string) (string, bool) {
+	// A client's name can have a zero byte, which would sort it among the keys of one pattern. No
+	// pattern has one, so the rest of the name matches none.
+	name, _, _ = strings.Cut(name, "\x00")
 	for {
 		// In a key a zero byte follows the name, so this pivot is above all keys with the name.
 		pivot := string([]byte{byte(kind), byte(kmsg.ACLResourcePatternTypePrefixed)}) + name + "\x01"

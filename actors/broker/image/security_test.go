@@ -27,7 +27,7 @@ func TestACLsForFindsAllRules(t *testing.T) {
 		for range rapid.IntRange(0, 40).Draw(t, "rules") {
 			i, _, _ = i.Apply(i.Index+1, &message.ACLRecord{ACL: anyACL(t)})
 		}
-		name := rapid.StringMatching(`[abc*]{1,5}`).Draw(t, "resource")
+		name := rapid.StringMatching(`[abc*\x00\x01]{1,5}`).Draw(t, "resource")
 		var want, got []message.ACL
 		for a := range i.ACLs() {
 			if a.ResourceType == kmsg.ACLResourceTypeTopic && a.AppliesTo(name) {
@@ -44,4 +44,15 @@ func TestACLsForFindsAllRules(t *testing.T) {
 			t.Fatalf("the rules of %q are %+v, want %+v", name, got, want)
 		}
 	})
+}
+
+func TestAZeroByteHidesNoPrefix(t *testing.T) {
+	rule := message.ACL{ResourceType: kmsg.ACLResourceTypeGroup, Pattern: kmsg.ACLResourcePatternTypePrefixed,
+		Name: "pay.", Principal: "User:a", Host: "*", Permission: kmsg.ACLPermissionTypeDeny}
+	i, _, _ := Empty().Apply(1, &message.ACLRecord{ACL: rule})
+	for _, name := range []string{"pay.\x00", "pay.\x00A", "pay.\x00z", "pay.a\x00"} {
+		if found := slices.Collect(i.ACLsFor(rule.ResourceType, name)); len(found) != 1 {
+			t.Errorf("%q has %d rules", name, len(found))
+		}
+	}
 }

@@ -13,6 +13,7 @@ import (
 const (
 	blocksMax          = 100_000
 	blockPrincipalsMax = 100
+	blockSparedMax     = 1000
 	peopleMax          = 100_000
 )
 
@@ -37,17 +38,19 @@ func (t *task) alterBlock(m *message.AlterBlock) *message.Results {
 }
 
 // completeBlock adds the principals that have a block's name. A block that exists keeps its
-// principals, and who has set it.
+// principals and who has set it, and spares nobody whom it did not spare before.
 func completeBlock(img *image.Image, b message.Block) message.Block {
 	principals := slices.Clone(b.Principals)
+	if old := img.Block(b.Name); old != nil {
+		principals = append(principals, old.Principals...)
+		isNew := func(principal string) bool { return !slices.Contains(old.Spared, principal) }
+		b = message.Block{Name: b.Name, Principals: b.Principals, Reason: cmp.Or(b.Reason, old.Reason), By: old.By,
+			Millis: old.Millis, Spared: slices.DeleteFunc(slices.Clone(b.Spared), isNew)}
+	}
 	for p := range img.People() {
 		if b.Covers(p) {
 			principals = append(principals, p.Principal)
 		}
-	}
-	if old := img.Block(b.Name); old != nil {
-		principals = append(principals, old.Principals...)
-		b = message.Block{Name: b.Name, Reason: cmp.Or(b.Reason, old.Reason), By: old.By, Millis: old.Millis}
 	}
 	slices.Sort(principals)
 	b.Principals = slices.Compact(principals)
@@ -73,7 +76,7 @@ func checkBlock(b *message.Block) message.Problem {
 	isMalformed := func(text string) bool { return len(text) > securityNameMax || strings.ContainsRune(text, 0) }
 	isNoUser := func(principal string) bool { return !strings.HasPrefix(principal, message.UserPrefix) }
 	switch user := strings.TrimPrefix(b.Name, message.UserPrefix); {
-	case slices.ContainsFunc(append([]string{b.Name, b.Reason, b.By}, b.Principals...), isMalformed):
+	case slices.ContainsFunc(slices.Concat([]string{b.Name, b.Reason, b.By}, b.Principals, b.Spared), isMalformed):
 		return refuse(message.InvalidRequest, "The texts of a block have at most %d bytes, and no zero byte.",
 			securityNameMax)
 	case user == "" || user != strings.TrimSpace(user) || slices.ContainsFunc(b.Principals, isNoUser):
@@ -85,6 +88,9 @@ func checkBlock(b *message.Block) message.Problem {
 	case len(b.Principals) > blockPrincipalsMax:
 		return refuse(message.InvalidRequest, "More than %d users have this name: block them as User:ID.",
 			blockPrincipalsMax)
+	case len(b.Spared) > blockSparedMax:
+		return refuse(message.InvalidRequest, "There are more than %d super users: have one of them set the block.",
+			blockSparedMax)
 	}
 	return message.Problem{}
 }

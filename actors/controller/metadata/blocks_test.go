@@ -94,3 +94,22 @@ func TestBlocksThatStopNoLoginAreRefused(t *testing.T) {
 	ofNode.Block.Principals = []string{"Troupe:balancer"}
 	expectCodes(t, ask[*message.Results](s, ofNode), message.InvalidRequest)
 }
+
+func TestABlockSparesSuperUsersUntilOneSetsIt(t *testing.T) {
+	s, boss := newSecurityTest(t), person("1", "ann")
+	byOperator := blockBy(person("operator"), "ann")
+	byOperator.Block.Spared = []string{boss.Principal}
+	for i, step := range []struct {
+		request any
+		want    bool
+	}{
+		{byOperator, false}, {&message.NotePeople{People: []message.Person{boss}}, false}, {byOperator, false},
+		{blockBy(person("root"), "ANN"), true}, {liftBy(person("root"), "ANN"), false},
+		{blockBy(person("root"), "ann"), true}, {byOperator, true},
+	} {
+		expectCodes(t, ask[*message.Results](s, step.request), message.OK)
+		if got := s.img.BlockOf(boss) != nil; got != step.want || s.img.BlockOf(person("2", "ann")) == nil {
+			t.Errorf("after step %d the super user is blocked: %t, or a namesake is not", i, got)
+		}
+	}
+}

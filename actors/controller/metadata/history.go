@@ -14,16 +14,6 @@ import (
 // settings. So whatever a change takes from a stream's config.Contents goes into its nats.history,
 // in the same entry of the metadata log. Only a change of that setting makes the contents smaller.
 
-// contentsOf returns the contents of a topic if it had these overrides.
-func (t *task) contentsOf(topic string, own image.Overrides) config.Contents {
-	return config.NewHolder(own).WithCopies(func(origin string) *config.Holder {
-		if o := t.image().Config(message.ResourceTopic, origin); origin != topic && config.IsStream(o) {
-			return config.NewHolder(o)
-		}
-		return nil
-	})
-}
-
 // keepHistory returns a topic's next overrides with what they would no longer show of its messages.
 // It collects the records that do the same for its copies.
 func (t *task) keepHistory(topic string, own, next image.Overrides) image.Overrides {
@@ -34,14 +24,14 @@ func (t *task) keepHistory(topic string, own, next image.Overrides) image.Overri
 	if !config.IsStream(next) || history != own[setting.NATSHistory] {
 		t.collect(t.historyOfCopies(topic)...)
 	}
-	before := t.contentsOf(topic, own.With(setting.NATSHistory, &history))
+	before := config.ContentsOf(t.image(), topic, own.With(setting.NATSHistory, &history))
 	if from, to := string(keyPrefix(own))+">", string(keyPrefix(next))+">"; from != to {
 		before.Renames = append(before.Renames, config.Rename{From: from, To: to})
 		if config.IsStream(next) {
 			before.Subjects = append(before.Subjects, to)
 		}
 	}
-	return withHistory(next, before.Without(t.contentsOf(topic, next)))
+	return withHistory(next, before.Without(config.ContentsOf(t.image(), topic, next)))
 }
 
 // historyOfCopies returns the records with which the streams that copy a topic keep its contents.
@@ -50,7 +40,7 @@ func (t *task) historyOfCopies(topic string) (records []message.MetadataRecord) 
 	if !config.IsStream(own) {
 		return nil
 	}
-	contents, name := t.contentsOf(topic, own), config.StreamName(topic, 0, 1)
+	contents, name := config.ContentsOf(t.image(), topic, own), config.StreamName(topic, 0, 1)
 	for stored := range t.image().StoredTopics() {
 		other, o := stored.Name, t.image().Config(message.ResourceTopic, stored.Name)
 		// Most definitions need not be decoded. JSON can spell a name with escapes.

@@ -36,6 +36,7 @@ var requests = table(
 	decide((*task).setMirror),
 	decide((*task).unregisterBroker),
 	decide((*task).updateFeatures),
+	decide(markUsersDeleted),
 	decide(undeleteTopic),
 	derive(accountRecords),
 	derive(peopleRecords),

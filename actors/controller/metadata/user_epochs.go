@@ -46,6 +46,16 @@ func (t *task) markDeleted(user string) {
 	}
 }
 
+// markUsersDeleted leaves out a name that no user can have.
+func markUsersDeleted(t *task, m *message.MarkUsersDeleted) *message.Results {
+	for _, name := range m.Names {
+		if checkSCRAMUser(message.SCRAMUser{User: name, Mechanism: message.SCRAMSHA512}, 1).Code == message.OK {
+			t.markDeleted(name)
+		}
+	}
+	return &message.Results{Problems: make([]message.Problem, 1)}
+}
+
 func userRecord(user, key string, value *string) *message.ConfigRecord {
 	of := message.Resource{Kind: message.ResourceUser, Name: user}
 	return &message.ConfigRecord{Resource: of, Key: key, Value: value}

@@ -1,11 +1,14 @@
 package config
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
@@ -19,12 +22,74 @@ func NamesSubjects(a *message.ACL) bool {
 	return hasDot && subject.Literal(begin)
 }
 
-// ContentsOf describes the messages that a topic can have, copies included. settings returns the
-// overrides of a topic.
-func ContentsOf(topic string, settings func(topic string) map[string]string) Contents {
-	return NewHolder(settings(topic)).WithCopies(func(origin string) *Holder {
-		if own := settings(origin); IsStream(own) {
-			return NewHolder(own)
+// Denial is a rule that denies subjects by name, wherever their messages are.
+type Denial struct {
+	// Filter matches all of its subjects.
+	Filter string
+	// partial is the end of a prefix that ends within a token, for which the filter has >.
+	partial string
+	Rule    *message.ACL
+}
+
+// NewDenial returns nil for a rule that names no subjects.
+func NewDenial(a *message.ACL) *Denial {
+	switch {
+	case !NamesSubjects(a):
+		return nil
+	case a.Pattern == kmsg.ACLResourcePatternTypeLiteral:
+		return &Denial{Filter: a.Name, Rule: a}
+	}
+	begin, partial, _ := strings.CutLast(a.Name, ".")
+	return &Denial{Filter: begin + ".>", partial: partial, Rule: a}
+}
+
+// Overlaps reports whether a filter matches one of the denied subjects.
+func (d *Denial) Overlaps(filter string) bool {
+	if !subject.Overlap(filter, d.Filter) {
+		return false
+	}
+	if d.partial == "" {
+		return true
+	}
+	tokens := strings.Split(filter, ".")
+	last := tokens[min(strings.Count(d.Filter, "."), len(tokens)-1)]
+	return last == "*" || last == ">" || strings.HasPrefix(last, d.partial)
+}
+
+// Reader is a client, as access.Client is.
+type Reader interface {
+	// Concerns reports whether a rule is about the client and covers an operation.
+	Concerns(*message.ACL, kmsg.ACLOperation) bool
+}
+
+// DeniedSubjectOf returns a rule that denies a client reading a subject which a topic can have, or
+// nil. It does not know super users.
+func DeniedSubjectOf(img *image.Image, who Reader, topic string) *message.ACL {
+	own := img.Config(message.ResourceTopic, topic)
+	if !IsStream(own) && own[setting.NATSHistory] == "" {
+		return nil
+	}
+	var subjects []string // nil until a rule needs them
+	for rule := range img.ACLs() {
+		isDeny := rule.ResourceType == kmsg.ACLResourceTypeTopic && rule.Permission == kmsg.ACLPermissionTypeDeny
+		if !isDeny || !who.Concerns(rule, kmsg.ACLOperationRead) || !NamesSubjects(rule) {
+			continue
+		}
+		if subjects == nil {
+			subjects = ContentsOf(img, topic, own).Subjects
+		}
+		if slices.ContainsFunc(subjects, NewDenial(rule).Overlaps) {
+			return rule
+		}
+	}
+	return nil
+}
+
+// ContentsOf describes the messages that a topic with these overrides can have, copies included.
+func ContentsOf(img *image.Image, topic string, own image.Overrides) Contents {
+	return NewHolder(own).WithCopies(func(origin string) *Holder {
+		if other := img.Config(message.ResourceTopic, origin); origin != topic && IsStream(other) {
+			return NewHolder(other)
 		}
 		return nil
 	})

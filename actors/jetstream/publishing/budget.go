@@ -18,9 +18,13 @@ func (v *View) budgetRefusal() *server.ApiError {
 	return server.NewJSStreamStoreFailedError(errors.New(protocol.FullBudgetReason(v.FullBudget)))
 }
 
-// checkBudget refuses a message under a full budget, unless it deletes something.
+// checkBudget refuses a message under a full budget, unless it deletes something and the reserve
+// has room for it.
 func (v *View) checkBudget(m *Message) *server.ApiError {
-	if v.FullBudget == "" || m.marker || m.deletes() {
+	if v.FullBudget == "" || m.marker {
+		return nil
+	}
+	if _, stored := v.Content.Totals(); m.deletes() && v.Reserve.Take(int64(stored), int64(m.size())) {
 		return nil
 	}
 	return v.budgetRefusal()

@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/jetstream/copying"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
@@ -80,6 +81,8 @@ type View struct {
 	PromotedTo string
 	// FullBudget is the prefix of a budget that refuses new messages; empty if none does.
 	FullBudget string
+	// Reserve bounds the deletions under a full budget.
+	Reserve *usage.BudgetReserve
 	// Active is set once the stream serves clients.
 	Active bool
 	// Deposed is set if another node may lead by now.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/access"
 	"github.com/troupe-broker/troupe/actors/broker/image"
+	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 )
@@ -35,7 +36,7 @@ func Settings(img *image.Image, l setting.Layers, group, topic string) (s settin
 	for _, name := range setting.Authored {
 		for _, a := range access.DecodeAuthors(own[setting.AuthorPrefix+name]) {
 			mustRead := policy.AuthorMustRead(img, a, name, own)
-			mayRead := policy.AuthorMay(img, a, kmsg.ACLOperationRead, topic)
+			mayRead := mayReadAll(img, policy, a, topic)
 			isForeign := !mayRead && !slices.Contains(a.Topics, topic)
 			switch {
 			case !mustRead:
@@ -55,6 +56,12 @@ func Settings(img *image.Image, l setting.Layers, group, topic string) (s settin
 		}
 	}
 	return s, p
+}
+
+// mayReadAll reports whether an author may read a topic, and every NATS subject that it can have.
+func mayReadAll(img *image.Image, policy *access.Policy, a access.Author, topic string) bool {
+	return policy.AuthorMay(img, a, kmsg.ACLOperationRead, topic) &&
+		(policy.IsSuperUser(a.Principal) || config.DeniedSubjectOf(img, new(a.Client()), topic) == nil)
 }
 
 func refusal(name, verb, topic string) string {

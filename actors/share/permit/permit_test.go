@@ -63,3 +63,22 @@ func TestSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestADeniedSubjectStopsDeadLetters(t *testing.T) {
+	layers := setting.Layers{Static: setting.NewValues(map[string]string{"authorizer.class.name": "acl"})}
+	author := access.Author{Principal: "User:a"}
+	for subjects, isRefused := range map[string]bool{"pay.>": true, "ads.>": false} {
+		img, _, err := imageWith(t, setting.DeadLetterTopic, author, []string{"jobs", "dlq.g"}).Apply(2,
+			&message.ConfigRecord{Resource: message.Resource{Kind: message.ResourceTopic, Name: "jobs"},
+				Key: "nats.subjects", Value: &subjects},
+			&message.ACLRecord{ACL: message.ACL{ResourceType: kmsg.ACLResourceTypeTopic, Name: "pay.boss",
+				Pattern: kmsg.ACLResourcePatternTypeLiteral, Principal: author.Principal, Host: "*",
+				Operation: kmsg.ACLOperationRead, Permission: kmsg.ACLPermissionTypeDeny}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, p := Settings(img, layers, "g", "jobs"); (p.Refusal != "") != isRefused {
+			t.Errorf("with the subjects %s: %+v", subjects, p)
+		}
+	}
+}

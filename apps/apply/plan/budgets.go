@@ -156,7 +156,7 @@ func (p *Plan) changedBudgets() (prefixes []string) {
 // MayLiftRefusal reports whether a budget has refused a change, and the plan first changes a budget
 // of its topic, or of a queue's dead-letter topic.
 func (p *Plan) MayLiftRefusal(c *Change, refusal error) bool {
-	if refusal == nil || !strings.Contains(refusal.Error(), strings.TrimSuffix(protocol.BudgetInWords(""), "'")) {
+	if refusal == nil || !protocol.NamesBudget(refusal.Error()) {
 		return false
 	}
 	return slices.ContainsFunc(p.changedBudgets(), func(prefix string) bool {

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/manifest"
 	"github.com/troupe-broker/troupe/apps/security"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 func (p *planner) planUsers() {
@@ -91,7 +92,7 @@ func (p *planner) planPassword(u manifest.User, has []string, password Password)
 		err = cmp.Or(err, security.CheckNewPassword(password.Value))
 	}
 	if len(has) == 0 {
-		err = cmp.Or(err, security.CheckNewUser(u.Name))
+		err = cmp.Or(err, protocol.CheckNewUser(u.Name))
 	}
 	if err != nil {
 		p.Refuse(u.Place, "user %s: %v", u.Name, err)

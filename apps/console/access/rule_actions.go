@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/console/web"
 	"github.com/troupe-broker/troupe/apps/security"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 func hostField() web.Field {
@@ -90,7 +91,7 @@ func (a *addition) add(r *web.Request, args []string, isPrefix bool) error {
 	if args[0] == "" {
 		return web.Invalid("The user is missing. * stands for everybody.")
 	}
-	t := security.Target{Prefix: isPrefix, Host: r.Typed("host"), HasType: security.LooksLikeGroup(args[0])}
+	t := security.Target{Prefix: isPrefix, Host: r.Typed("host"), HasType: protocol.LooksLikeGroup(args[0])}
 	if err := t.Parse(args...); err != nil {
 		return invalid(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-broker/troupe/apps/console/web"
 	"github.com/troupe-broker/troupe/apps/security"
 	"github.com/troupe-broker/troupe/internal/format/text"
+	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
 // rulesProblem explains why the rules cannot be read.
@@ -44,7 +45,7 @@ func loadPolicy(r *web.Request) security.Policy {
 // userArgument returns the shortest text that commands and forms take for a principal.
 func userArgument(principal string) string {
 	if name := strings.TrimPrefix(principal, "User:"); name != "" && security.Principal(name) == principal &&
-		!security.LooksLikeGroup(name) {
+		!protocol.LooksLikeGroup(name) {
 		return name
 	}
 	return principal
@@ -179,7 +180,7 @@ func rightsPage(r *web.Request) (*web.Page, error) {
 		{Name: "name", Label: "Name", Value: r.Value("name"), Example: "orders"},
 		{Name: "member-of", Label: "Member of", Value: r.Value("member-of"), Example: "groups in the token"},
 		{Name: "host", Label: "From", Value: r.Value("host"), Example: "any IP address"}}})
-	t := security.Target{Host: r.Typed("host"), HasType: security.LooksLikeGroup(r.Typed("user"))}
+	t := security.Target{Host: r.Typed("host"), HasType: protocol.LooksLikeGroup(r.Typed("user"))}
 	var flags []string
 	if groups := r.Typed("member-of"); groups != "" {
 		t.MemberOf = []string{groups}

@@ -43,7 +43,8 @@ func Ask(ctx context.Context, to kmsg.Requestor, query protocol.BlockQuery) (rep
 // Check reports whether a block covers somebody. A broker without blocks has blocked nobody.
 func Check(ctx context.Context, to kmsg.Requestor, who protocol.Visitor) (bool, error) {
 	reply, err := Ask(ctx, to, protocol.BlockQuery{Check: &who})
-	if err != nil && !errors.Is(err, ErrUnsupported) {
+	// Kafka before 2.8 lacks the request that carries the query.
+	if err != nil && !errors.Is(err, ErrUnsupported) && !strings.Contains(err.Error(), "broker is too old") {
 		return false, fmt.Errorf("ask whether the user is blocked: %w", err)
 	}
 	return reply.IsBlocked, nil

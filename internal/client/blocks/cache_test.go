@@ -10,42 +10,51 @@ import (
 
 func TestAnAnswerLastsForAnIntervalOrAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var isBlocked bool
-		var failure error
-		asked := 0
+		outage := errors.New("no broker answers")
+		isBlocked, failure, asked := false, outage, 0
 		w := Watch{Cache: &Cache{}, Key: "ann", Ask: func(context.Context) (bool, error) {
 			asked++
 			return isBlocked && failure == nil, failure
 		}}
-		expect := func(after time.Duration, want bool, questions int) {
+		expect := func(after time.Duration, want error, questions int) {
 			t.Helper()
 			time.Sleep(after)
-			if got := w.IsBlocked(); got != want || asked != questions {
-				t.Fatalf("blocked: %t after %d questions, want %t after %d", got, asked, want, questions)
+			if got := w.Await(); got != want || asked != questions {
+				t.Fatalf("%v after %d questions, want %v after %d", got, asked, want, questions)
 			}
 		}
-		expect(0, false, 1)
+		expect(0, outage, 1)
+		failure = nil
+		expect(Interval, nil, 2)
 		isBlocked = true
-		expect(Interval-1, false, 1)
-		expect(1, true, 2)
-		failure = errors.New("no broker answers")
-		expect(Interval, true, 3)
+		expect(Interval-1, nil, 2)
+		expect(1, ErrBlocked, 3)
+		failure = outage
+		expect(2*absenceMax, ErrBlocked, 4)
 		failure = nil
 		isBlocked = false
-		expect(Interval, false, 4)
+		expect(Interval, nil, 5)
+		failure = outage
+		expect(absenceMax, nil, 6)
+		expect(absenceMax, nil, 7)
+		expect(absenceMax+1, outage, 8)
 	})
 }
 
-func TestBrokersThatHangDelayARequestOnlyOnce(t *testing.T) {
+func TestSlowBrokersDelayOnlyANewcomerForLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := Watch{Cache: &Cache{}, Key: "ann", Ask: func(ctx context.Context) (bool, error) {
-			<-ctx.Done()
-			return false, ctx.Err()
+		const delay = 3 * time.Second
+		w := Watch{Cache: &Cache{}, Key: "ann", Ask: func(context.Context) (bool, error) {
+			time.Sleep(delay)
+			return false, nil
 		}}
 		began := time.Now()
-		if w.WasBlocked() || w.IsBlocked() || w.IsBlocked() || time.Since(began) != waitMax {
-			t.Errorf("the requests have waited for %v", time.Since(began))
+		if w.Last() == nil || w.Await() != nil || time.Since(began) != delay {
+			t.Errorf("the first request has waited for %v", time.Since(began))
 		}
-		time.Sleep(checkTimeout)
+		if w.Last() != nil || w.Await() != nil || w.Await() != nil || time.Since(began) != delay+waitMax {
+			t.Errorf("all requests have waited for %v", time.Since(began))
+		}
+		time.Sleep(delay)
 	})
 }

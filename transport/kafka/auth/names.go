@@ -11,6 +11,9 @@ import (
 // nameClaims have a person's readable names, the best first.
 var nameClaims = []string{"preferred_username", "username", "email", "upn"}
 
+// serviceAccountPrefix precedes the ID of a client in the name that Keycloak gives its tokens.
+const serviceAccountPrefix = "service-account-"
+
 // nameBytesMax is the longest readable name, and the longest user who can have one.
 const nameBytesMax = 256
 
@@ -23,6 +26,11 @@ func ReadableNames(token, user string) (names []string) {
 			!strings.ContainsFunc(name, unicode.IsControl)
 		if isUsable && name != user && !slices.Contains(names, name) {
 			names = append(names, name)
+		}
+	}
+	if name, _ := claims["preferred_username"].(string); slices.Contains(names, name) {
+		if client, isService := strings.CutPrefix(name, serviceAccountPrefix); isService && client != "" {
+			names = append(names, client)
 		}
 	}
 	return names

@@ -136,8 +136,11 @@ var ErrKeysUnknown = errors.New("the keys at sasl.oauthbearer.jwks.endpoint.url 
 // its keys yet.
 func (a *Authenticator) KeysUnknown() bool {
 	e, ok := a.exchange.(*oauthExchange)
-	return ok && e.rules.KeysUnknown != nil && e.rules.KeysUnknown()
+	return ok && e.rules.LacksKeys()
 }
+
+// LacksKeys reports whether no token can be checked, since the issuer has not sent its keys yet.
+func (o *OAuth) LacksKeys() bool { return o.KeysUnknown != nil && o.KeysUnknown() }
 
 // AwaitedKeys is that of Authenticator, for a token that a client has sent as it is.
 func (o *OAuth) AwaitedKeys(token string) (ended func() bool) {

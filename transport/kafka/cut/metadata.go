@@ -42,9 +42,10 @@ func MetadataOf(img *image.Image, layers setting.Layers) *Metadata {
 			Principal: a.Principal, Host: a.Host, Operation: int8(a.Operation), Permission: int8(a.Permission)})
 	}
 	for b := range img.Blocks() {
-		m.Saved.Blocks = append(m.Saved.Blocks, backup.Block{Name: b.Name, Principals: b.Principals, Reason: b.Reason,
-			By: b.By, At: time.UnixMilli(b.Millis).UTC()})
+		m.Saved.Blocks = append(m.Saved.Blocks, backup.Block{Name: b.Name, Principals: b.Principals, Spared: b.Spared,
+			Reason: b.Reason, By: b.By, At: time.UnixMilli(b.Millis).UTC()})
 	}
+	m.Saved.DeletedUsers = img.DeletedUsers()
 	for q := range img.Quotas() {
 		entity := map[string]*string{}
 		for _, part := range q.Entity {

@@ -26,6 +26,8 @@ type Query struct {
 	Share  *Share  `json:"share,omitempty"`
 	Users  []User  `json:"users,omitempty"`
 	Finish *Topics `json:"finish,omitempty"`
+	// DeletedUsers ends the initial passwords of these names. A refusal of one refuses all.
+	DeletedUsers []string `json:"deleted_users,omitempty"`
 	// TakeOver makes the cluster the holder of its object store: see Cluster.TakeOverFrom.
 	TakeOver bool `json:"take_over,omitempty"`
 }

@@ -10,54 +10,23 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/message"
-	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
-// denial is a rule that denies subjects by name, wherever their messages are.
-type denial struct {
-	// filter matches all of its subjects.
-	filter string
-	// partial is the end of a prefix that ends within a token, for which the filter has >.
-	partial string
-	rule    *message.ACL
-}
+// denial is a rule that denies subjects by name.
+type denial = config.Denial
 
-// newDenial returns nil for a rule that names no subjects.
-func newDenial(a *message.ACL) *denial {
-	switch {
-	case !config.NamesSubjects(a):
-		return nil
-	case a.Pattern == kmsg.ACLResourcePatternTypeLiteral:
-		return &denial{filter: a.Name, rule: a}
-	}
-	dot := strings.LastIndexByte(a.Name, '.')
-	return &denial{filter: a.Name[:dot] + ".>", partial: a.Name[dot+1:], rule: a}
-}
-
-// overlaps reports whether a filter matches one of the denied subjects.
-func (d *denial) overlaps(filter string) bool {
-	if !subject.Overlap(filter, d.filter) {
-		return false
-	}
-	if d.partial == "" {
-		return true
-	}
-	tokens := strings.Split(filter, ".")
-	last := tokens[min(strings.Count(d.filter, "."), len(tokens)-1)]
-	return last == "*" || last == ">" || strings.HasPrefix(last, d.partial)
-}
-
-func (d *denial) verdict(op kmsg.ACLOperation, s string) verdict {
-	return verdict{Action: onTopic(op, s), Decision: access.Decision{Reason: access.ByACL, ACL: d.rule}}
+func deniedBy(d *denial, op kmsg.ACLOperation, s string) verdict {
+	return verdict{Action: onTopic(op, s), Decision: access.Decision{Reason: access.ByACL, ACL: d.Rule}}
 }
 
 // denials decides by the rules that deny a subject, or all subjects of a filter.
 func (c *client) denials(op kmsg.ACLOperation, s string, isFilter bool) verdict {
 	v := allowed
 	c.rules.denied.Visit(s, func(d *denial) {
-		if c.who.Concerns(d.rule, op) && strings.HasPrefix(s, d.rule.Name) && (!isFilter || subject.Matches(s, d.filter)) {
-			v = d.verdict(op, s)
+		if c.who.Concerns(d.Rule, op) && strings.HasPrefix(s, d.Rule.Name) &&
+			(!isFilter || subject.Matches(s, d.Filter)) {
+			v = deniedBy(d, op, s)
 		}
 	})
 	return v
@@ -66,8 +35,8 @@ func (c *client) denials(op kmsg.ACLOperation, s string, isFilter bool) verdict 
 // avoids refuses a filter that matches any subject which one of the denials keeps from the client.
 func (c *client) avoids(op kmsg.ACLOperation, all []*denial, filter string) verdict {
 	for _, d := range all {
-		if c.who.Concerns(d.rule, op) && (!subject.Valid(filter) || d.overlaps(filter)) {
-			return d.verdict(op, d.rule.Name)
+		if c.who.Concerns(d.Rule, op) && (!subject.Valid(filter) || d.Overlaps(filter)) {
+			return deniedBy(d, op, d.Rule.Name)
 		}
 	}
 	return allowed
@@ -84,7 +53,7 @@ func (c *client) denialsIn(op kmsg.ACLOperation, name string) (all []*denial) {
 	}
 	contents := c.rules.contentsOf(topic)
 	for _, d := range c.rules.denials {
-		if c.who.Concerns(d.rule, op) && slices.ContainsFunc(contents.Subjects, d.overlaps) {
+		if c.who.Concerns(d.Rule, op) && slices.ContainsFunc(contents.Subjects, d.Overlaps) {
 			all = append(all, d)
 		}
 	}
@@ -102,9 +71,9 @@ func (c *client) denialsIn(op kmsg.ACLOperation, name string) (all []*denial) {
 func withRenamed(all []*denial, renames []config.Rename) []*denial {
 	for i := 0; i < len(all); i++ {
 		renames = slices.DeleteFunc(renames, func(m config.Rename) bool {
-			applies := all[i].overlaps(m.From)
+			applies := all[i].Overlaps(m.From)
 			if applies {
-				all = append(all, &denial{filter: m.To, rule: all[i].rule})
+				all = append(all, &denial{Filter: m.To, Rule: all[i].Rule})
 			}
 			return applies
 		})
@@ -130,27 +99,7 @@ func (c *client) messages(op kmsg.ACLOperation, name string, filters ...string) 
 	return v
 }
 
-// DeniedSubjectOf returns a rule that denies a client reading a subject which a topic can have, or
-// nil. It does not know super users.
+// DeniedSubjectOf is config.DeniedSubjectOf, for the listeners of other protocols.
 func DeniedSubjectOf(img *image.Image, who access.Client, topic string) *message.ACL {
-	own := img.Config(message.ResourceTopic, topic)
-	if !config.IsStream(own) && own[setting.NATSHistory] == "" {
-		return nil
-	}
-	var subjects []string // nil until a rule needs them
-	for rule := range img.ACLs() {
-		isDeny := rule.ResourceType == kmsg.ACLResourceTypeTopic && rule.Permission == kmsg.ACLPermissionTypeDeny
-		if !isDeny || !who.Concerns(rule, read) || !config.NamesSubjects(rule) {
-			continue
-		}
-		if subjects == nil {
-			subjects = config.ContentsOf(topic, func(topic string) map[string]string {
-				return img.Config(message.ResourceTopic, topic)
-			}).Subjects
-		}
-		if slices.ContainsFunc(subjects, newDenial(rule).overlaps) {
-			return rule
-		}
-	}
-	return nil
+	return config.DeniedSubjectOf(img, &who, topic)
 }

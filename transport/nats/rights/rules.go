@@ -86,9 +86,9 @@ func (r *Rules) For(img *image.Image) *Rules {
 		if rule.ResourceType != kmsg.ACLResourceTypeTopic || rule.Permission != kmsg.ACLPermissionTypeDeny {
 			continue
 		}
-		if d := newDenial(rule); d != nil {
+		if d := config.NewDenial(rule); d != nil {
 			next.denials = append(next.denials, d)
-			next.denied.Add(d.filter, d)
+			next.denied.Add(d.Filter, d)
 		}
 	}
 	return next
@@ -203,7 +203,8 @@ func (r *Rules) removesConsumed(name string) bool {
 	return s != nil && s.removesConsumed
 }
 
-// contentsOf describes the messages that a topic can have, copies included.
+// contentsOf is config.ContentsOf from the parsed streams, where one that is being restored can
+// have any subject.
 func (r *Rules) contentsOf(topic string) config.Contents {
 	find := func(topic string) *config.Holder {
 		if s := r.stream(topic); s != nil {

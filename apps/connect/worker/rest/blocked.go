@@ -2,6 +2,7 @@ package rest
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	"github.com/troupe-broker/troupe/internal/client/anynode"
@@ -20,8 +21,11 @@ func (s *Server) refuseBlocked(user string) error {
 	ask := func(ctx context.Context) (bool, error) {
 		return blocks.Check(ctx, anynode.Of(link.ClientOf(s.options.Client).Kafka()), who)
 	}
-	if (blocks.Watch{Cache: &s.blocked, Key: user, Ask: ask}).IsBlocked() {
+	switch err := (blocks.Watch{Cache: &s.blocked, Key: user, Ask: ask}).Await(); {
+	case errors.Is(err, blocks.ErrBlocked):
 		return refusal(http.StatusUnauthorized, "The user "+protocol.BlockedText)
+	case err != nil:
+		return refusal(http.StatusServiceUnavailable, "Logins cannot be checked without the brokers: %v", err)
 	}
 	return nil
 }
