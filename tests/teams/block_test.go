@@ -4,6 +4,7 @@ package teams
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -197,8 +198,15 @@ func TestABlockReachesAllThatItNames(t *testing.T) {
 	if !n.accepts(n.tokenOf("ann")) || !n.accepts(n.Sign(service)) {
 		t.Fatal("a token is refused")
 	}
-	n.troupe("acl deny billing write topic orders", "billing is the readable name of")
-	n.troupe("quota set --for-user billing --produce 1KiB", "billing is the readable name of")
+	n.troupe("acl allow billing write topic orders", "warning: billing is the readable name of")
+	wait.Until(t, patience, "the name is stored", func() bool {
+		reply, err := blocks.Ask(t.Context(), n.root, protocol.BlockQuery{Find: "billing"})
+		isStored := func(m protocol.BlockMatch) bool { return m.Source == "OAuth token" }
+		return err == nil && slices.ContainsFunc(reply.Matches, isStored)
+	})
+	n.troupe("acl deny billing write topic orders", idOf("service-account-billing"), "failed")
+	n.troupe("quota set --for-user billing --produce 1KiB", "rules go by the ID", "failed")
+	n.troupe("acl deny ann write topic orders")
 	n.troupe("user block ann@example.com", "the user ann has a password, and is not blocked")
 	n.troupe("user block Ann", "User:ann", "!is not blocked")
 	n.as("ann", "topic list", "is blocked", "failed")

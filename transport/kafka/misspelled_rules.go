@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/transport/kafka/tlsconfig"
 )
@@ -21,10 +22,14 @@ func (n newRules) checkACLSpelling(a *message.ACL) error {
 	if prefix, hasStar := strings.CutSuffix(a.Name, "*"); isNamedByClient && hasStar && prefix != "" {
 		return fmt.Errorf("a rule has no wildcards, and %q would be one name: write '%s' --prefix", a.Name, prefix)
 	}
-	if user, isUser := strings.CutPrefix(a.Principal, message.UserPrefix); isUser {
+	switch user, isUser := strings.CutPrefix(a.Principal, message.UserPrefix); {
+	case !isUser || user == "*":
+		return nil
+	case a.Permission == kmsg.ACLPermissionTypeDeny:
+		return cmp.Or(n.checkUserSpelling(user), n.checkIsID(user))
+	default:
 		return n.checkUserSpelling(user)
 	}
-	return nil
 }
 
 // checkQuotaSpelling refuses an entity that is most likely meant for other clients.
@@ -35,7 +40,7 @@ func (n newRules) checkQuotaSpelling(e message.QuotaEntity) (err error) {
 		case *part.Name == "<default>":
 			return fmt.Errorf("%q would be a name: write '*', or --entity-default in Kafka's tools", *part.Name)
 		case part.Type == "user":
-			err = cmp.Or(err, n.checkUserSpelling(*part.Name))
+			err = cmp.Or(err, n.checkUserSpelling(*part.Name), n.checkIsID(*part.Name))
 		case strings.HasSuffix(*part.Name, "*"):
 			return fmt.Errorf("a quota has no wildcards, and %q would be one client ID: "+
 				"set one for each, or the default for all", *part.Name)
@@ -64,6 +69,28 @@ func (n newRules) checkUserSpelling(user string) error {
 		return nil
 	}
 	return fmt.Errorf("no certificate logs in as %q: write %q", user, right)
+}
+
+// checkIsID refuses a user that is only known as the readable name of another principal. With
+// mapping rules, it can also be a certificate's user who has not logged in at this node.
+func (n newRules) checkIsID(user string) error {
+	principal := n.byReadableName()[strings.ToLower(user)]
+	if principal == "" || n.knows(user) || n.isSet("ssl.principal.mapping.rules") {
+		return nil
+	}
+	return fmt.Errorf("%s is the readable name of %s, and rules go by the ID: write that, "+
+		"or end all access with 'troupe user block'", user, principal)
+}
+
+// principalsByName maps each readable name, in lower case, to a principal that has it.
+func principalsByName(img *image.Image) map[string]string {
+	all := map[string]string{}
+	for p := range img.People() {
+		for _, name := range p.Names {
+			all[strings.ToLower(name)] = p.Principal
+		}
+	}
+	return all
 }
 
 // knows reports whether a user has a password, or has logged in with exactly this name.

@@ -24,6 +24,8 @@ type newRules struct {
 	logins access.Logins
 	// isLenient is set for copies, and without the safeguards.
 	isLenient bool
+	// byReadableName reads all people, once for the request.
+	byReadableName func() map[string]string
 }
 
 // newRulesOf takes the tagged fields of the request.
@@ -35,8 +37,16 @@ func newRulesOf(r *Request, tags *kmsg.Tags) newRules {
 		return r.Image.Credential(name, message.SCRAMSHA256) != nil ||
 			r.Image.Credential(name, message.SCRAMSHA512) != nil || slices.Contains(opts.ConfiguredUsers, name)
 	}
+	var principals map[string]string
+	byReadableName := func() map[string]string {
+		if principals == nil {
+			principals = principalsByName(r.Image)
+		}
+		return principals
+	}
 	return newRules{r: r, isLenient: isCopy || isMirror || !r.Layers().Bool(setting.Safeguards),
-		logins: access.Logins{HaveGroups: opts.policy.ReadsGroups(), HasUser: hasUser, Policy: opts.policy}}
+		logins:         access.Logins{HaveGroups: opts.policy.ReadsGroups(), HasUser: hasUser, Policy: opts.policy},
+		byReadableName: byReadableName}
 }
 
 // checkACL passes a rule that exists, so that a tool can repeat its request. It leaves a rule that
