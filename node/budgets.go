@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/stage"
 )
 
 const (
@@ -17,18 +18,18 @@ const (
 	budgetsTimeout = time.Second
 )
 
-// reportBudgetSizes sends the quorum's leader the sizes of the led partitions that have a budget.
+// ReportBudgetSizes sends the quorum's leader the sizes of the led partitions that have a budget.
 // An empty report is sent too: a budget whose topics are deleted must be added up again.
-func (n *Node) reportBudgetSizes(img *image.Image, led map[message.PartitionID]int64) {
+func ReportBudgetSizes(s stage.Stage, img *image.Image, led map[message.PartitionID]int64) {
 	if !img.HasBudgets() || img.Leader == message.NoNode {
 		return
 	}
 	leader, sizes := message.ControllerAt(img.Leader), sizesUnderBudgets(img, led)
 	for some := range slices.Chunk(sizes, sizesPerReport) {
-		n.stage.Send(leader, &message.PartitionSizes{Sizes: some})
+		s.Send(leader, &message.PartitionSizes{Sizes: some})
 	}
 	if len(sizes) == 0 {
-		n.stage.Send(leader, &message.PartitionSizes{})
+		s.Send(leader, &message.PartitionSizes{})
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker"
 	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/disk"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/node/history"
@@ -47,9 +48,10 @@ func newReporter(n *Node) *reporter {
 	r := &reporter{node: n, started: time.Now()}
 	r.queries.Answer = r.answer
 	r.traffic.Ledger = n.usage.Traffic
+	measured := func(img *image.Image, led map[message.PartitionID]int64) { ReportBudgetSizes(n.stage, img, led) }
 	r.history = history.New(history.Sources{Stage: n.stage, Files: n.files, Counters: n.counters, Traffic: &r.traffic, CPU: processorTime,
 		Static: n.config.Values, Space: n.space, Groups: n.usage.Groups, Poll: n.trafficPoller(),
-		ClosedLogs: n.usage.ClosedLogs, Measured: n.reportBudgetSizes})
+		ClosedLogs: n.usage.ClosedLogs, Measured: measured})
 	return r
 }
 

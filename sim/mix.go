@@ -17,11 +17,12 @@ const (
 	WithLastingFault
 	WithUndelete
 	WithMigration
+	WithTeams
 )
 
 // ingredientNames are in the order of the bits.
 var ingredientNames = []string{"racks", "tiers", "compaction", "transactions", "queues", "nats", "passing", "lasting",
-	"undelete", "migration"}
+	"undelete", "migration", "teams"}
 
 // Has reports whether the mix has all ingredients of another.
 func (m Mix) Has(other Mix) bool { return m&other == other }
@@ -55,6 +56,9 @@ func DrawMix(seed uint64, nodes int) (m Mix) {
 	}
 	if r.IntN(6) == 0 && !m.Has(WithLastingFault) { // its bounds leave no time for a full stop
 		m |= WithMigration
+	}
+	if r.IntN(3) == 0 && m&(WithLastingFault|WithMigration) == 0 { // they need the newest feature level
+		m |= WithTeams
 	}
 	if nodes > 0 && nodes < len(rackNames) {
 		m &^= WithRacks

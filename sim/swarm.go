@@ -45,6 +45,7 @@ func DrawSwarm(seed uint64, nodes int, mix Mix) *Scenario {
 		{WithPassingFaults, s.addBacklog},
 		{0, s.drawRestart},
 		{WithMigration, s.drawMigration},
+		{WithTeams, s.addTeams},
 	} {
 		if mix.Has(step.needs) {
 			step.draw(stream(seed, fmt.Sprint("swarm/", i)))
@@ -283,6 +284,24 @@ func (s swarm) drawMigration(r *rand.Rand) {
 	if s.Lasting == nil {
 		s.addMigration(r, message.Level(pickInt(r, 1, 2, 3, 5, 6)), 500+r.IntN(1000))
 	}
+}
+
+// addTeams adds a tenant with a budget, and a guest whose guard also blocks it. They have topics of
+// their own. Other ingredients may be forced on the mix.
+func (s swarm) addTeams(r *rand.Rand) {
+	if s.Lasting != nil || s.mix.Has(WithMigration) {
+		return
+	}
+	s.Broker["authorizer.class.name"] = "acl"
+	s.Broker["super.users"] = "User:ANONYMOUS"
+	topic := len(s.Topics)
+	s.Topics = append(s.Topics, lastingTopic(1, s.replicas()))
+	s.Clients = append(s.Clients,
+		workload.Spec{Name: "tenant", Kind: workload.Tenant, Group: "team", Copies: s.replicas(), PaceMillis: 40,
+			PatienceMillis: 1000},
+		workload.Spec{Name: "guard", Kind: workload.Guard, Topic: topic, Blocks: true, PaceMillis: pickInt(r, 50, 200),
+			PatienceMillis: 1000},
+		workload.Spec{Name: "guest-0", Kind: workload.Guest, Topic: topic, PaceMillis: 20, PatienceMillis: 1000})
 }
 
 // drawHabits makes the clients steady for a lasting fault. Other worlds are short, so their clients

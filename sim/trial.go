@@ -111,6 +111,7 @@ func newTrial(s *Scenario, o Options) (*trial, error) {
 		options.Restart = *s.Restart
 	}
 	options.Schemas = s.Schemas != nil
+	options.Budgets = s.hasClient(workload.Tenant)
 	options.Log = slog.New(&logHandler{trial: t})
 	if o.Trace != nil && o.Messages {
 		options.Trace = t.traceStep

@@ -113,6 +113,7 @@ var (
 	ProducersAreKnown          = invariant("producers-are-known", "Compaction keeps every producer's last sequence, whatever happens to the node.")
 	AccessNeedsARule           = invariant("access-needs-a-rule", "Nobody reads, writes or sees what no rule allowed during the request.")
 	RulesAreObeyed             = invariant("rules-are-obeyed", "Nobody is refused what the rules allow.")
+	BudgetsHold                = invariant("budgets-hold", "A full budget stores nothing until it has room.")
 	LoginNeedsThePassword      = invariant("login-needs-the-password", "Nobody logs in without the user's password.")
 	LoginComesFirst            = invariant("login-comes-first", "Without a login a client gets no response but those of the login.")
 	IDHasOneSchema             = invariant("id-has-one-schema", "An id of the schema registry stands for one schema for ever.")

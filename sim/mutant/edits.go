@@ -10,7 +10,7 @@ type edit struct {
 
 // edits lists the edits by file. Several bugs may share one.
 var edits = slices.Concat(logEdits, kafkaEdits, levelEdits, aheadEdits, restEdits, voterEdits, placementEdits, streamEdits, sharedEdits, schemaEdits, tierEdits,
-	queueEdits, jobEdits, lastingEdits, tailEdits, damageEdits, undeleteEdits, roundEdits)
+	queueEdits, jobEdits, lastingEdits, tailEdits, damageEdits, undeleteEdits, roundEdits, teamEdits)
 
 // logEdits plant bugs in the log, its replication and the metadata.
 var logEdits = []edit{

@@ -42,8 +42,8 @@ func unreadableBatch(chance *rand.Rand, millis int64) record.Batch {
 	return batch
 }
 
-// unreadableProduce returns a Produce request with such a batch.
-func unreadableProduce(t *check.Topic, partition int32, batch record.Batch, patienceMillis int) kmsg.Request {
+// batchProduce returns a Produce request with one batch.
+func batchProduce(t *check.Topic, partition int32, batch record.Batch, patienceMillis int) kmsg.Request {
 	req := kmsg.NewPtrProduceRequest()
 	req.Version = 9
 	req.Acks = -1
@@ -59,7 +59,7 @@ func unreadableProduce(t *check.Topic, partition int32, batch record.Batch, pati
 
 // sendUnreadable sends unreadable records, which the broker must refuse.
 func (p *producer) sendUnreadable(l *partitionWriter) {
-	req := unreadableProduce(p.topic, l.partition.Index, unreadableBatch(p.chance, p.world.Millis()), p.spec.PatienceMillis)
+	req := batchProduce(p.topic, l.partition.Index, unreadableBatch(p.chance, p.world.Millis()), p.spec.PatienceMillis)
 	p.leader(l.partition).call(req, p.requestTimeout(), func(r kmsg.Response, err error) {
 		if err != nil {
 			return

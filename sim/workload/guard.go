@@ -75,6 +75,9 @@ func (g *guard) lostPassword(user string) bool {
 var guestNames = []string{"guest-0", "guest-1"}
 
 func (g *guard) drawRule() message.ACL {
+	if g.spec.Blocks && g.oneIn(3) {
+		return guestBlock
+	}
 	rule := message.ACL{ResourceType: kmsg.ACLResourceTypeTopic, Pattern: kmsg.ACLResourcePatternTypeLiteral, Name: g.topics[g.chance.IntN(len(g.topics))].Name,
 		Principal: "User:" + guestNames[g.chance.IntN(len(guestNames))], Host: "*", Permission: kmsg.ACLPermissionTypeAllow}
 	rule.Operation = []kmsg.ACLOperation{kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationDescribe, kmsg.ACLOperationAll}[g.chance.IntN(4)]
@@ -135,12 +138,8 @@ func (g *guard) change(req kmsg.Request, answered func(r kmsg.Response, index in
 func (g *guard) createRule(rule message.ACL) {
 	r := g.history.Access.Creating(rule)
 	g.rules = append(g.rules, r)
-	req := kmsg.NewPtrCreateACLsRequest()
-	req.Version = 3
-	req.Creations = []kmsg.CreateACLsRequestCreation{{ResourceType: rule.ResourceType, ResourceName: rule.Name, ResourcePatternType: rule.Pattern, Principal: rule.Principal, Host: rule.Host,
-		Operation: rule.Operation, PermissionType: rule.Permission}}
-	g.change(req, func(resp kmsg.Response, index int64) {
-		if index == 0 || resp.(*kmsg.CreateACLsResponse).Results[0].ErrorCode != 0 {
+	g.change(creationOf(rule), func(resp kmsg.Response, index int64) {
+		if index == 0 || !hasChanged(resp) {
 			r.Lost()
 			g.forget(r)
 			if r.Permission == kmsg.ACLPermissionTypeDeny {
@@ -159,12 +158,8 @@ func (g *guard) forget(r *check.Rule) {
 
 func (g *guard) deleteRule(r *check.Rule) {
 	r.Ending()
-	req := kmsg.NewPtrDeleteACLsRequest()
-	req.Version = 3
-	req.Filters = []kmsg.DeleteACLsRequestFilter{{ResourceType: r.ResourceType, ResourceName: &r.Name, ResourcePatternType: r.Pattern, Principal: &r.Principal, Host: &r.Host,
-		Operation: r.Operation, PermissionType: r.Permission}}
-	g.change(req, func(resp kmsg.Response, index int64) {
-		if index == 0 || resp.(*kmsg.DeleteACLsResponse).Results[0].ErrorCode != 0 {
+	g.change(deletionOf(r.ACL), func(resp kmsg.Response, index int64) {
+		if index == 0 || !hasChanged(resp) {
 			g.history.Access.DeletionLost(r.ACL)
 			return
 		}

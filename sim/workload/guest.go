@@ -180,7 +180,7 @@ func (g *guest) request(to *connection, req kmsg.Request, op kmsg.ACLOperation, 
 func (g *guest) produce(to *connection, t *check.Topic) {
 	p := t.Partitions[g.chance.IntN(len(t.Partitions))]
 	s := g.build.build(g.history, check.Batch{Client: g.name, Partition: p, Count: 1, Time: g.world.Millis(), Producer: -1, Epoch: -1, Sequence: -1}, 20, 0)
-	req := unreadableProduce(t, p.Index, s.bytes, g.spec.PatienceMillis)
+	req := batchProduce(t, p.Index, s.bytes, g.spec.PatienceMillis)
 	g.request(to, req, kmsg.ACLOperationWrite, t.Name, func(r kmsg.Response) (message.Code, bool) {
 		code, base := produceResult(r.(*kmsg.ProduceResponse), p.Index)
 		if code == message.OK {

@@ -48,7 +48,7 @@ func (x *stubborn) repeat(req kmsg.Request) {
 }
 
 func (x *stubborn) unreadable() kmsg.Request {
-	return unreadableProduce(x.topic, 0, unreadableBatch(x.chance, x.world.Millis()), x.spec.PatienceMillis)
+	return batchProduce(x.topic, 0, unreadableBatch(x.chance, x.world.Millis()), x.spec.PatienceMillis)
 }
 
 func (x *stubborn) unknownMemberHeartbeat() kmsg.Request {

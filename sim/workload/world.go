@@ -152,6 +152,8 @@ type Spec struct {
 	Throttled bool `json:",omitempty"`
 	// FullDisks is set for an Undeleter if disks run short, so that its topic may be purged early.
 	FullDisks bool `json:",omitempty"`
+	// Blocks has a Guard block and unblock the guests too.
+	Blocks bool `json:",omitempty"`
 }
 
 // Kind names a kind of client. The values are part of stored scenarios.
@@ -179,6 +181,7 @@ const (
 	Editor       Kind = "editor"   // changes a Kafka client's topic as a NATS client
 	Guard        Kind = "guard"    // changes access rules and passwords
 	Guest        Kind = "guest"    // a client with limited rights
+	Tenant       Kind = "tenant"   // fills a budget
 
 	Registrant   Kind = "registrant"    // a client of the schema registry
 	SchemaCopier Kind = "schema-copier" // writes _schemas past the registry
@@ -275,9 +278,11 @@ func New(w World, h *check.History, s Spec, topics []*check.Topic) Client {
 	case JobProducer, Worker, QueueAdmin, QueueOperator:
 		return newQueueClient(w, h, s)
 	case Guard:
-		return newGuard(w, h, s, topics)
+		return newGuard(w, h, s, topics[s.Topic:])
 	case Guest:
-		return newGuest(w, h, s, topics)
+		return newGuest(w, h, s, topics[s.Topic:])
+	case Tenant:
+		return newTenant(w, h, s)
 	case Stubborn:
 		return newStubborn(w, h, s, topics[s.Topic])
 	case Hostile:

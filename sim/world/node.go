@@ -163,6 +163,9 @@ func (n *Node) Start() error {
 		Usage: n.usage(), ImageChanged: n.imageChanged(), Restart: n.world.opts.Restart})
 	n.world.Net.Open(s, n.connectionOptions(validator), login, n.connectionLimits())
 	n.awaitServing(s)
+	if n.world.opts.Budgets {
+		n.measureBudgets(s)
+	}
 	return nil
 }
 

@@ -41,6 +41,8 @@ type Options struct {
 	Restart restart.Limits
 	// Schemas gives every node a registry actor.
 	Schemas bool
+	// Budgets has every node report the sizes of its partitions.
+	Budgets bool
 	// Log gets the nodes' log records; nil discards them.
 	Log *slog.Logger
 	// Trace, if set, is called before every step.
