@@ -51,6 +51,8 @@ type kind struct {
 	title, promise string
 	// topics are those to which a user may try to add partitions. The cluster may refuse.
 	topics []string
+	// needsNewestLevel is set if the last release cannot store the kind.
+	needsNewestLevel bool
 	// setUp, unless it is nil, starts a server that all runs of a test share.
 	setUp func(*testing.T)
 	// build returns the workload. It does no I/O.

@@ -63,19 +63,23 @@ func (r *run) setUp(sequence []operation) {
 	case i > 0:
 		v.hold = lastLevel
 	}
+	for _, w := range r.runners {
+		w.isLeftOut = w.needsNewestLevel && v != version{program: thisProgram(r.t)}
+		w.isUntried = w.isLeftOut
+	}
 	r.moveTo(startCluster(r.t, v))
 	r.each("creating", (*runner).create)
 	r.startClients()
 	r.verify("before any operation")
 }
 
-// each calls a function for all kinds that have not failed, at the same time.
+// each calls a function for all kinds that take part, at the same time.
 func (r *run) each(when string, call func(*runner, context.Context) error) {
 	var calls sync.WaitGroup
 	began := time.Now()
 	took := make([]time.Duration, len(r.runners))
 	for i, w := range r.runners {
-		if w.failure != nil {
+		if !w.takesPart() {
 			continue
 		}
 		calls.Go(func() {
@@ -106,7 +110,7 @@ func (r *run) verify(when string) {
 // takeSteps has the paused workloads continue.
 func (r *run) takeSteps() {
 	for _, w := range r.runners {
-		if w.failure == nil {
+		if w.takesPart() {
 			w.takeSteps(r.t.Context())
 		}
 	}

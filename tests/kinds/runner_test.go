@@ -56,9 +56,13 @@ type runner struct {
 	site      *site
 	work      workload
 	isStarted bool
+	// isLeftOut is set if the cluster's feature level is too low for the kind.
+	isLeftOut bool
 	// pauses ends the goroutine that takes steps. It is nil if there is none.
 	pauses chan struct{}
 }
+
+func (r *runner) takesPart() bool { return r.failure == nil && !r.isLeftOut }
 
 func (r *runner) create(ctx context.Context) error {
 	r.work = r.build(r.site)
