@@ -98,6 +98,19 @@ func (r *reader) read(ctx context.Context) error {
 	if len(failures) > 0 {
 		return append(failures, r.problems...)
 	}
+	return r.readLeftoverRules(ctx)
+}
+
+// readLeftoverRules reads the ACLs that a scope would cover, had the files any. That needs no
+// right, since a pipeline may be only for topics.
+func (r *reader) readLeftoverRules(ctx context.Context) error {
+	if r.state.Rules != nil || !r.Prune.Concerns(plan.ACL) {
+		return nil
+	}
+	err := repeat(ctx, r.Wait, func() error { return r.readRules(ctx) })
+	if err != nil && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return fmt.Errorf("read the ACLs: %w", withCause(err))
+	}
 	return nil
 }
 

@@ -87,8 +87,12 @@ func (p *planner) warnOfOtherKinds() {
 		check(Connector, name)
 	}
 	for _, kind := range scopeKinds {
+		report := p.Warn
+		if kind == ACL { // removing the last one from the files must not leave access unnoticed
+			report = p.differ
+		}
 		if names := p.unpruned[kind]; len(names) > 0 {
-			p.Warn(manifest.Place{}, "%ss are not pruned, because the files have none (%s): "+
+			report(manifest.Place{}, "%ss are not pruned, because the files have none (%s): "+
 				"add '%[1]ss: []', or a scope that begins with %[1]s:", kind, firstFew(names))
 		}
 	}
