@@ -15,6 +15,9 @@ var (
 	certificateExpiryDesc   = prometheus.NewDesc(renewal.ExpiryMetric, renewal.ExpiryHelp, certificateLabels, nil)
 	certificateLifetimeDesc = prometheus.NewDesc(renewal.LifetimeMetric, renewal.LifetimeHelp, certificateLabels, nil)
 	certificateProblemsDesc = prometheus.NewDesc(renewal.ProblemsMetric, renewal.ProblemsHelp, []string{"kind"}, nil)
+	certificateUseDesc      = prometheus.NewDesc("troupe_certificate_connections",
+		"Open connections of clients whose certificates are from a trusted CA. Absent if there are none.",
+		certificateLabels, nil)
 )
 
 // Describe implements prometheus.Collector.
@@ -22,6 +25,7 @@ func (certificateCollector) Describe(to chan<- *prometheus.Desc) {
 	to <- certificateExpiryDesc
 	to <- certificateLifetimeDesc
 	to <- certificateProblemsDesc
+	to <- certificateUseDesc
 }
 
 // Collect implements prometheus.Collector.
@@ -39,6 +43,9 @@ func (c certificateCollector) Collect(to chan<- prometheus.Metric) {
 			seen[labels] = true
 			gauge(certificateExpiryDesc, cert.NotAfter.Unix(), labels[:]...)
 			gauge(certificateLifetimeDesc, cert.NotAfter.Unix()-cert.NotBefore.Unix(), labels[:]...)
+			if cert.Connections > 0 {
+				gauge(certificateUseDesc, int64(cert.Connections), labels[:]...)
+			}
 		}
 	}
 	counts := map[vitals.CertificateProblemKind]int64{vitals.UnusableFiles: 0, vitals.RefusedByNode: 0,

@@ -2,7 +2,9 @@ package node
 
 import (
 	"bytes"
+	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -74,6 +76,31 @@ func hasOtherIdentity(old, next *x509.Certificate) bool {
 	}
 	return !bytes.Equal(old.RawIssuer, next.RawIssuer) || !bytes.Equal(old.AuthorityKeyId, next.AuthorityKeyId) ||
 		slices.ContainsFunc(names, isLost)
+}
+
+// checkFitness returns why a client that verifies a server would refuse all of its keys, whichever
+// authority it trusts. host may be empty.
+func checkFitness(keys []tls.Certificate, host string) error {
+	err := errors.New("there is no certificate")
+	for _, key := range keys {
+		o := x509.VerifyOptions{DNSName: host, Roots: x509.NewCertPool(), CurrentTime: key.Leaf.NotBefore}
+		o.Roots.AddCert(key.Leaf)
+		if _, err = key.Leaf.Verify(o); err == nil {
+			break
+		}
+	}
+	return err
+}
+
+// describeLostFitness returns the empty string unless a renewal has made the certificate useless.
+// One that was never fit has only clients that do not verify it.
+func (t *listenerTLS) describeLostFitness() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err := checkFitness(t.own.keys, t.host); err != nil && t.wasFit {
+		return fmt.Sprintf("new connections fail with the renewed certificate: %v", err)
+	}
+	return ""
 }
 
 // lacksAuthority reports whether one of the old authorities has been removed.

@@ -122,7 +122,7 @@ func isLoopback(host string) bool {
 // secure reads how a listener encrypts connections and authenticates clients.
 func (c *Config) secure(l setting.Layers, one *Listener) (err error) {
 	if strings.HasSuffix(one.Protocol, "SSL") {
-		one.tls, err = c.readTLS(l, one.Name, one.Protocol)
+		one.tls, err = c.readTLS(l, one.Name, one.Protocol, one.Advertised.Host)
 	}
 	if err == nil && strings.HasPrefix(one.Protocol, "SASL") {
 		err = c.readSASL(l, one)

@@ -27,7 +27,9 @@ import (
 // files are read again while the node runs (see renew).
 type listenerTLS struct {
 	listener string
-	layers   setting.Layers
+	// host is what the listener advertises; it may be empty.
+	host   string
+	layers setting.Layers
 	// options is what the files do not change.
 	options    tls.Config
 	principals tlsconfig.PrincipalRules
@@ -46,6 +48,11 @@ type listenerTLS struct {
 	own, trusted *parsedStore
 	// problem is why a start would refuse the files as they were last read.
 	problem error
+	// wasFit is set once clients could accept own.
+	wasFit bool
+	// preceding are the authorities that were there when the truststore last gained one, at gained.
+	preceding []*x509.Certificate
+	gained    time.Time
 }
 
 // parsedStore is the content of a key store, or of a truststore.
@@ -62,8 +69,8 @@ type parsedStore struct {
 
 // readTLS returns the TLS settings of a listener. Invalid ones are refused here, rather than when
 // the first client connects.
-func (c *Config) readTLS(l setting.Layers, listener, protocol string) (*listenerTLS, error) {
-	t := &listenerTLS{listener: listener, layers: l, own: &parsedStore{}, trusted: &parsedStore{}}
+func (c *Config) readTLS(l setting.Layers, listener, protocol, host string) (*listenerTLS, error) {
+	t := &listenerTLS{listener: listener, host: host, layers: l, own: &parsedStore{}, trusted: &parsedStore{}}
 	var err error
 	versions, as := l.OfListener(listener, "ssl.enabled.protocols")
 	t.options.MinVersion, t.options.MaxVersion, err = ssl.Versions(setting.Elements(versions))
@@ -159,6 +166,11 @@ func (t *listenerTLS) renew(now time.Time) (changed bool, err error) {
 	if trusted != t.trusted {
 		t.clients.SetAuthorities(trusted.pool)
 	}
+	if lacksAuthority(trusted.authorities, t.trusted.authorities) {
+		t.preceding = t.trusted.authorities
+		t.gained = now
+	}
+	t.wasFit = t.wasFit || checkFitness(own.keys, t.host) == nil
 	t.own = own
 	t.trusted = trusted
 	// The copy has no keys of session tickets, so no earlier session is resumed.

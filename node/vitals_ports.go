@@ -65,12 +65,22 @@ func (c *Config) certificates() (all []vitals.Certificate) {
 	return all
 }
 
+// rotationTime is for how long a new authority is taken for the successor of the others.
+const rotationTime = 7 * 24 * time.Hour
+
 func (t *listenerTLS) certificates(port string) []vitals.Certificate {
 	t.mu.Lock()
-	own, trusted := t.own, t.trusted
+	own, trusted, preceding, gained := t.own, t.trusted, t.preceding, t.gained
 	t.mu.Unlock()
-	return slices.Concat(describeChains(port, own.source, own.keys),
-		describeAuthorities(port, trusted.source, trusted.authorities))
+	authorities := describeAuthorities(port, trusted.source, trusted.authorities)
+	for i, c := range renewal.FirstToExpire(trusted.authorities) {
+		reliance := t.clients.RelianceOn(c)
+		authorities[i].Connections = reliance.Connections
+		if reliance.Connections > 0 && time.Since(gained) < rotationTime && slices.ContainsFunc(preceding, c.Equal) {
+			authorities[i].Client = reliance.Client.Subject.String()
+		}
+	}
+	return slices.Concat(describeChains(port, own.source, own.keys), authorities)
 }
 
 func (c *Credentials) certificates() []vitals.Certificate {
@@ -91,6 +101,7 @@ func (c *Config) certificateProblems() (all []vitals.CertificateProblem) {
 		if l.tls != nil && l.tls.listener == l.Name {
 			add(vitals.UnusableFiles, l.Name, describeGuarded(&l.tls.mu, &l.tls.problem))
 			add(vitals.RefusedClients, l.Name, l.tls.refusals.describe(time.Now()))
+			add(vitals.RefusedClients, l.Name, l.tls.describeLostFitness())
 		}
 	}
 	if own := c.Cluster.TLS; own != nil {

@@ -244,11 +244,13 @@ groups:
           summary: a certificate expires within two weeks
           description: "Renew the certificate of {{ $labels.source }} on {{ $labels.instance }}."
       - alert: TroupeAuthorityExpires
-        expr: max by (job, instance, source) (troupe_certificate_expiry_timestamp_seconds{role="trusted"}) - time() < 30 * 86400
+        expr: >-
+          max by (job, instance, source) (troupe_certificate_expiry_timestamp_seconds{role="trusted"}) - time() < 30 * 86400
+          or min by (job, instance, source) (troupe_certificate_expiry_timestamp_seconds and max_over_time(troupe_certificate_connections[1d])) - time() < 30 * 86400
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: a trusted CA expires within 30 days, and has no successor
+          summary: a trusted CA expires within 30 days, and has clients or no successor
           description: "Rotate the CA of {{ $labels.source }} on {{ $labels.instance }}: see docs/operate/security.md."
       - alert: TroupeCertificateRefused
         expr: troupe_certificate_problems > 0

@@ -57,6 +57,7 @@ func (f *clusterFacts) diagnose() Diagnosis {
 	checks = append(checks, f.checkDisks, f.checkDamage, f.checkCertificates, f.checkClocks, f.checkPorts, f.checkUploads,
 		f.checkCopies, f.checkStoreAgreement, f.checkObjects, f.checkRestores, f.checkBackupAge, f.checkClientState,
 		f.checkMemory, func() []Finding { return checkRefusedCertificates(f.reports()) },
+		func() []Finding { return checkPrecedingAuthorities(f.reports()) },
 		func() []Finding { return checkTokenKeys(f.reports()) })
 	findings := foldClientFindings(f.withoutRestoredCommits(f.weighHolds()))
 	for _, check := range checks {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/troupe-broker/troupe/internal/format/text"
 	"github.com/troupe-broker/troupe/sdk/vitals"
 )
 
@@ -40,4 +41,26 @@ func checkRefusedCertificates(reports []*NodeVitals) (findings []Finding) {
 		}
 	}
 	return findings
+}
+
+// checkPrecedingAuthorities names the clients that the last step of a rotation would disconnect.
+func checkPrecedingAuthorities(reports []*NodeVitals) []Finding {
+	found := Finding{Kind: FindingOldAuthority, Severity: SeverityNotice,
+		Summary: "A CA was added, and clients are still connected with certificates from an earlier one.",
+		Remedy:  "If you are rotating the CA, give them their new certificates before you remove the old CA."}
+	for _, v := range reports {
+		for _, c := range v.Certificates {
+			if c.Client != "" {
+				found.Nodes = append(found.Nodes, v.ID)
+				found.Evidence = append(found.Evidence, fmt.Sprintf("Node %d, port %s: %s from %s, such as %s.",
+					v.ID, c.Port, text.Plural(c.Connections, "connection"), c.Subject, c.Client))
+			}
+		}
+	}
+	if len(found.Nodes) == 0 {
+		return nil
+	}
+	found.Nodes = slices.Compact(found.Nodes)
+	found.Evidence = firstLines(found.Evidence)
+	return []Finding{found}
 }

@@ -55,8 +55,8 @@ func judgeCertificate(c vitals.Certificate, v *NodeVitals) (severity Severity, s
 	case left > expiryCritical:
 		severity = SeverityWarning
 	}
-	// A truststore may keep an old authority beside its successor.
-	if c.Authority && slices.ContainsFunc(v.Certificates, func(other vitals.Certificate) bool {
+	// A truststore may keep an old authority beside its successor, once no client needs it.
+	if c.Authority && c.Connections == 0 && slices.ContainsFunc(v.Certificates, func(other vitals.Certificate) bool {
 		return other.Authority && other.Port == c.Port && other.NotAfter.Sub(v.Clock) > expiryWarning && !v.Clock.Before(other.NotBefore)
 	}) {
 		severity = SeverityNotice

@@ -162,6 +162,7 @@ const (
 
 	FindingCertificateRefused FindingKind = "certificate-refused"
 	FindingNoTokenKeys        FindingKind = "no-token-keys"
+	FindingOldAuthority       FindingKind = "old-ca"
 
 	FindingMemoryFull              FindingKind = "memory-full"
 	FindingTooManyProducers        FindingKind = "too-many-producers"
@@ -184,7 +185,7 @@ func sortByHarm(findings []Finding) {
 		FindingNodeDown, FindingNodeSilent, FindingNoReport, FindingNodeOnProbation, FindingNoLeader,
 		FindingBelowMinISR, FindingBelowMinRacks, FindingStoreMismatch, FindingStoreLost, FindingDamagedObject, FindingStoreDown, FindingUploadsBehind,
 		FindingDamagedLog, FindingSlowDisk, FindingDiskSaturated, FindingCertificate, FindingCertificateRefused,
-		FindingNoTokenKeys, FindingHangingTransaction, FindingBlockedRebalance, FindingStuckConsumer,
+		FindingOldAuthority, FindingNoTokenKeys, FindingHangingTransaction, FindingBlockedRebalance, FindingStuckConsumer,
 		FindingStateTopicExpires, FindingExpiredOnArrival, FindingUnreadRecords, FindingGrowingLag,
 		FindingMemoryFull, FindingTooManyProducers, FindingTooManyGroups, FindingTooManyTransactionalIDs,
 		FindingQueueLosesRecords, FindingQueueBacklog, FindingDeadLettersFail, FindingQueueIndexFull, FindingQueueRetention,

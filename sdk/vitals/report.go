@@ -110,6 +110,11 @@ type Certificate struct {
 	Source string `json:"source"`
 	// Fingerprint is the start of its SHA-256 in hex; empty for nodes up to 0.7.0.
 	Fingerprint string `json:"fingerprint,omitempty"`
+	// Connections counts the open connections of clients whose certificates are from this authority.
+	Connections int `json:"connections,omitempty"`
+	// Client is the subject of one of them. It is set only in the week after the truststore has
+	// gained another authority.
+	Client string `json:"client,omitempty"`
 }
 
 // PortKind is what a port speaks.

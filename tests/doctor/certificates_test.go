@@ -56,7 +56,8 @@ func startRotation(t *testing.T, isApart bool) *rotation {
 		own, authority := r.path(folder, "localhost.pem"), r.path(folder, "ca.pem")
 		b := broker.New(t, t.TempDir(), "--node-id", strconv.Itoa(i+1), "--cluster", mesh[i], "--join", mesh[(i+1)%3],
 			"--bootstrap-expect", "3")
-		b.Args = append(b.Args, "--listeners", "PLAINTEXT://"+b.Addr+",SSL://"+encrypted[i])
+		b.Args = append(b.Args, "--listeners", "PLAINTEXT://"+b.Addr+",SSL://"+encrypted[i],
+			"--set", "advertised.listeners=SSL://"+encrypted[i])
 		for _, s := range []string{"cluster.secret=" + broker.Secret, "journal.file.bytes=1048576", "journal.files=2",
 			"cluster.tls.certificate=" + own, "cluster.tls.key=" + own, "cluster.tls.authority=" + authority,
 			"ssl.keystore.location=" + own, "ssl.truststore.location=" + authority, "ssl.client.auth=required"} {
@@ -208,7 +209,10 @@ func TestCAIsRotatedByTheManual(t *testing.T) {
 			written += stopStatic()
 			stopStatic = r.keepWriting(r.staticClient())
 		}
-		if out, _ := r.try("doctor"); strings.Contains(out, "certificate") {
+		if i == 0 {
+			r.wantText(r.await(admin.FindingOldAuthority).Findings[0], "port SSL", "CN=ops")
+		}
+		if out, _ := r.try("doctor", "--json"); strings.Contains(out, `"certificate`) {
 			t.Errorf("after step %d: %s", i+1, out)
 		}
 	}
@@ -270,6 +274,18 @@ func TestClientsThatARotationLocksOutAreFound(t *testing.T) {
 		}
 		r.awaitRefusal("clients", "Clients fail to connect", "port SSL", wrong.cause)
 	}
+}
+
+func TestARenewalForAnotherHostIsFoundWithoutAClient(t *testing.T) {
+	t.Parallel()
+	r := startRotation(t, true)
+	r.shell("troupe cert create --nodes other.example")
+	r.nodes[0].Kill()
+	r.nodes[0].Args = append(r.nodes[0].Args, "--set", "ssl.keystore.location="+r.path("own.pem"))
+	r.shell("cp certificates/localhost.pem own.pem")
+	r.nodes[0].Start()
+	r.shell("cp certificates/other.example.pem own.pem")
+	r.awaitRefusal("clients", "port SSL", "other.example")
 }
 
 func TestConsoleRenewsItsCertificate(t *testing.T) {

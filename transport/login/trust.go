@@ -16,7 +16,29 @@ type Trust struct {
 	mu          sync.Mutex
 	authorities *x509.CertPool
 	// checks has a timer for each connection, which verifies its certificate again.
-	checks map[*time.Timer]struct{}
+	checks map[*time.Timer]path
+}
+
+// path has the ends of a verified chain. They are nil before the first check.
+type path struct{ client, authority *x509.Certificate }
+
+// Reliance is what depends on one authority.
+type Reliance struct {
+	Connections int
+	// Client is the certificate of one of them.
+	Client *x509.Certificate
+}
+
+// RelianceOn returns the open connections whose certificates were verified with an authority.
+func (t *Trust) RelianceOn(authority *x509.Certificate) (r Reliance) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range t.checks {
+		if authority.Equal(p.authority) {
+			r = Reliance{r.Connections + 1, p.client}
+		}
+	}
+	return r
 }
 
 var errSessionEnded = errors.New("its session has lasted for connections.max.reauth.ms")
@@ -33,7 +55,7 @@ func (t *Trust) SetAuthorities(authorities *x509.CertPool) {
 
 // accepts reports whether a client's chain counts now.
 func (t *Trust) accepts(chain []*x509.Certificate) bool {
-	_, err := remainingValidity(chain, t.currentAuthorities())
+	_, _, err := remainingValidity(chain, t.currentAuthorities())
 	return err == nil
 }
 
@@ -68,7 +90,7 @@ func (t *Trust) watch(chain []*x509.Certificate, sessionMax time.Duration, end f
 	var check *time.Timer
 	check = time.AfterFunc(0, func() {
 		authorities := t.currentAuthorities()
-		left, err := remainingValidity(chain, authorities)
+		left, root, err := remainingValidity(chain, authorities)
 		if sessionMax > 0 && err == nil {
 			left = min(left, sessionMax-time.Since(began))
 			if left <= 0 {
@@ -76,15 +98,15 @@ func (t *Trust) watch(chain []*x509.Certificate, sessionMax time.Duration, end f
 			}
 		}
 		if err == nil {
-			t.schedule(check, left, authorities)
+			t.schedule(check, left, authorities, path{chain[0], root})
 		} else if t.remove(check) {
 			end(err)
 		}
 	})
 	if t.checks == nil {
-		t.checks = map[*time.Timer]struct{}{}
+		t.checks = map[*time.Timer]path{}
 	}
-	t.checks[check] = struct{}{}
+	t.checks[check] = path{}
 	return func() { t.remove(check) }
 }
 
@@ -92,10 +114,11 @@ func (t *Trust) watch(chain []*x509.Certificate, sessionMax time.Duration, end f
 const checkIntervalMax = time.Hour
 
 // schedule sets the next check, unless newer authorities have already done so.
-func (t *Trust) schedule(check *time.Timer, after time.Duration, verifiedBy *x509.CertPool) {
+func (t *Trust) schedule(check *time.Timer, after time.Duration, verifiedBy *x509.CertPool, p path) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if _, open := t.checks[check]; open && t.authorities == verifiedBy {
+		t.checks[check] = p
 		check.Reset(min(after, checkIntervalMax))
 	}
 }
@@ -111,19 +134,20 @@ func (t *Trust) remove(check *time.Timer) bool {
 }
 
 // remainingValidity verifies a client's chain, and returns the time until the first certificate on
-// its path to an authority expires. Another path may be valid for longer.
-func remainingValidity(chain []*x509.Certificate, authorities *x509.CertPool) (time.Duration, error) {
+// its path to an authority expires, and that authority. Another path may be valid for longer.
+func remainingValidity(chain []*x509.Certificate, authorities *x509.CertPool,
+) (time.Duration, *x509.Certificate, error) {
 	o := x509.VerifyOptions{Roots: authorities, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
 	for _, one := range chain[1:] {
 		o.Intermediates.AddCert(one)
 	}
 	paths, err := chain[0].Verify(o)
 	if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
 	left := time.Until(chain[0].NotAfter)
 	for _, one := range paths[0] {
 		left = min(left, time.Until(one.NotAfter))
 	}
-	return max(left, 0) + time.Millisecond, nil
+	return max(left, 0) + time.Millisecond, paths[0][len(paths[0])-1], nil
 }

@@ -54,6 +54,10 @@ tests:
       - {series: 'troupe_certificate_expiry_timestamp_seconds{job="troupe-good",instance="good",source="SSL",role="trusted",sha256="c"}', values: 9000x90}
       - {series: 'troupe_certificate_expiry_timestamp_seconds{job="troupe-good",instance="good",source="SSL",role="trusted",sha256="d"}', values: 2678400x90}
       - {series: 'troupe_certificate_expiry_timestamp_seconds{job="troupe-bad",instance="bad",source="SSL",role="trusted",sha256="c"}', values: 2505600x90}
+      - {series: 'troupe_certificate_connections{job="troupe-good",instance="good",source="SSL",role="trusted",sha256="d"}', values: 1x90}
+      - {series: 'troupe_certificate_expiry_timestamp_seconds{job="troupe-bad",instance="bad",source="PARTNERS",role="trusted",sha256="c"}', values: 2505600x90}
+      - {series: 'troupe_certificate_expiry_timestamp_seconds{job="troupe-bad",instance="bad",source="PARTNERS",role="trusted",sha256="d"}', values: 26784000x90}
+      - {series: 'troupe_certificate_connections{job="troupe-bad",instance="bad",source="PARTNERS",role="trusted",sha256="c"}', values: 1x90}
       - {series: 'troupe_certificate_problems{job="troupe-good",instance="good",kind="files"}', values: 0x85 1 1 1 0 0}
       - {series: 'troupe_certificate_problems{job="troupe-bad",instance="bad",kind="files"}', values: 1x90}
       - {series: 'troupe_group_lag{job="troupe-good",instance="good",group="billing",topic="orders"}', values: 10000x90}
@@ -131,7 +135,7 @@ tests:
           - {labels: '{alertname="TroupeCompactionStuck",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeFileDescriptors",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeCertificateExpires",job="troupe-bad"}', value: 2}
-          - {labels: '{alertname="TroupeAuthorityExpires",job="troupe-bad"}', value: 1}
+          - {labels: '{alertname="TroupeAuthorityExpires",job="troupe-bad"}', value: 2}
           - {labels: '{alertname="TroupeCertificateRefused",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeGroupLag",job="troupe-bad"}', value: 1}
           - {labels: '{alertname="TroupeGroupStuck",job="troupe-bad"}', value: 1}
