@@ -41,6 +41,7 @@ type simFlags struct {
 	queues     bool
 	lasting    bool
 	migration  bool
+	teams      bool
 	swarm      bool
 	plant      string
 	regression string
@@ -77,10 +78,11 @@ func newSim() *cobra.Command {
 	f.BoolVar(&s.queues, "queues", false, "simulate share groups and their workers; without --nodes, each seed draws one node or three")
 	f.BoolVar(&s.lasting, "lasting", false,
 		"simulate full disks, sick disks and cut links that stay; without --nodes, each seed draws 1, 3 or 5 nodes")
+	f.BoolVar(&s.teams, "teams", false, "add a budget that fills up, and a user who is blocked")
 	f.BoolVar(&s.migration, "migration", false,
 		"simulate the upgrade of old data, and kill the leader that migrates it; without --nodes, each seed draws 1 to 5 nodes")
 	f.BoolVar(&s.swarm, "swarm", false,
-		"let each seed draw a mix of features and faults; --racks, --queues, --lasting, --migration and --tiers each force one")
+		"let each seed draw a mix of features and faults; flags such as --racks and --tiers each force one")
 	f.BoolVar(&s.trace, "trace", false, "print what happens in the seed")
 	f.BoolVar(&s.messages, "messages", false, "with --trace: every message between actors, too")
 	f.BoolVar(&s.json, "json", false, "print the results of --seed, --seeds or --mutants as JSON")
@@ -116,7 +118,7 @@ func (s *simFlags) run(c *cobra.Command, _ []string) error {
 	case s.migration && s.lasting:
 		return usagef("--lasting leaves no time for the full stop of --migration: give one of the two")
 	case s.links && (s.drawsNodes() || s.tiers):
-		return usagef("--links has no whole nodes: give it without --swarm, --racks, --queues, --lasting, --migration and --tiers")
+		return usagef("--links has no whole nodes: give it without --swarm, --racks and the other ingredients")
 	case s.mutant != "" && !mutant.Exists(s.mutant):
 		return usagef("--mutant %s: there is no planted bug of that name; --mutants names them all", s.mutant)
 	case s.part > s.parts || (s.parts != 0 && s.part < 1):
@@ -151,7 +153,7 @@ func (s *simFlags) run(c *cobra.Command, _ []string) error {
 
 // drawsNodes reports whether seeds draw the number of nodes, unless --nodes is given.
 func (s *simFlags) drawsNodes() bool {
-	return s.swarm || s.racks || s.queues || s.lasting || s.migration
+	return s.swarm || s.racks || s.queues || s.lasting || s.migration || s.teams
 }
 
 func (s *simFlags) share() sim.Share {
@@ -161,7 +163,8 @@ func (s *simFlags) share() sim.Share {
 		return share.OnlyTiers()
 	}
 	for ingredient, isForced := range map[sim.Mix]bool{sim.WithRacks: s.racks, sim.WithQueues: s.queues,
-		sim.WithLastingFault: s.lasting, sim.WithTiers: s.tiers, sim.WithMigration: s.migration} {
+		sim.WithLastingFault: s.lasting, sim.WithTiers: s.tiers, sim.WithMigration: s.migration,
+		sim.WithTeams: s.teams} {
 		if isForced {
 			share.Forced |= ingredient
 		}

@@ -33,7 +33,7 @@ type Mutant struct {
 }
 
 // World is the kind of world in which a bug is looked for: a number of nodes, Links, Racks,
-// Queues, Lasting, Swarm or Migration.
+// Queues, Lasting, Swarm, Migration or Teams.
 type World int
 
 // Links is the world of package links, with two ends of a link.
@@ -54,10 +54,13 @@ const Swarm World = -4
 // Migration is the world of sim.DrawSwarm in which a cluster below the floor is upgraded.
 const Migration World = -5
 
+// Teams is the world of sim.DrawSwarm with a budget and a block.
+const Teams World = -6
+
 // share returns a share of the world's seeds that has none yet.
 func (w World) share() sim.Share {
 	forced := map[World]sim.Mix{Racks: sim.WithRacks, Queues: sim.WithQueues, Lasting: sim.WithLastingFault,
-		Migration: sim.WithMigration}
+		Migration: sim.WithMigration, Teams: sim.WithTeams}
 	return sim.Share{Stride: 1, Nodes: max(int(w), 0), Links: w == Links, Forced: forced[w], Swarm: w == Swarm}
 }
 
@@ -68,6 +71,8 @@ func (w World) String() string {
 		return "swarm"
 	case Migration:
 		return "migration"
+	case Teams:
+		return "teams"
 	case Racks:
 		return "racks"
 	case Queues:
