@@ -156,6 +156,9 @@ func (c *Config) read(given map[string]string) error {
 
 // noteAccess warns if the settings for access control lock everybody out, or protect nothing.
 func (c *Config) noteAccess(l setting.Layers) {
+	if strings.Contains(strings.ReplaceAll(l.Text("super.users"), " ", ""), ",User:") {
+		c.note("super.users has a comma between users, so they match nobody: separate them with semicolons")
+	}
 	on, users := l.Text("authorizer.class.name") != "", len(setting.SuperUsers(l.Text("super.users")))
 	if on && users == 0 && !l.Bool("allow.everyone.if.no.acl.found") {
 		c.Notes = append(c.Notes, "super.users is empty: if the cluster has no access rules yet, nobody can do anything, and nobody can add one")

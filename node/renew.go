@@ -2,6 +2,7 @@ package node
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"strings"
 	"time"
 
@@ -23,12 +24,14 @@ type renewable struct {
 	problem string
 	// expired is set while the certificate between nodes is known to have expired.
 	expired bool
+	// authorities are the last ones between nodes.
+	authorities []*x509.Certificate
 }
 
 // renewables returns the certificates of the node.
 func (n *Node) renewables() (all []*renewable) {
 	if c := n.config.Cluster.TLS; c != nil {
-		all = append(all, &renewable{credentials: c, name: "between nodes"})
+		all = append(all, &renewable{credentials: c, name: "between nodes", authorities: c.authorities()})
 	}
 	for _, l := range n.config.openListeners() {
 		if l.tls != nil && l.tls.listener == l.Name { // the registry can share those of a listener
@@ -57,10 +60,9 @@ func (n *Node) renewCredentials(all []*renewable) {
 
 // renewOnce logs a problem with the files once.
 func (n *Node) renewOnce(r *renewable, now time.Time) {
-	old := r.credentials.Config()
 	changed, err := r.credentials.renew(now)
-	if _, betweenNodes := r.credentials.(*Credentials); betweenNodes {
-		n.warnOfOpenLinks(r, old, now)
+	if c, betweenNodes := r.credentials.(*Credentials); betweenNodes {
+		n.warnOfOpenLinks(r, c.authorities(), now)
 	}
 	if changed && err == nil {
 		n.log.Info("renewed certificate "+r.name, "expires", mesh.CertificateExpiry(r.credentials.Config()).UTC().Format(time.RFC3339))
@@ -80,12 +82,12 @@ func (n *Node) renewOnce(r *renewable, now time.Time) {
 
 // warnOfOpenLinks logs that links between nodes outlast their certificates. Ending them would stop
 // a running cluster whose certificates have expired, or whose files are replaced node by node.
-func (n *Node) warnOfOpenLinks(r *renewable, old *tls.Config, now time.Time) {
-	current := r.credentials.Config()
-	if !current.ClientCAs.Equal(old.ClientCAs) {
-		n.log.Warn("authorities between nodes changed, open links stay: restart this node to end those of a removed authority")
+func (n *Node) warnOfOpenLinks(r *renewable, authorities []*x509.Certificate, now time.Time) {
+	if lacksAuthority(r.authorities, authorities) {
+		n.log.Warn("authority between nodes removed, open links stay: restart this node to end them")
 	}
-	expired := now.After(mesh.CertificateExpiry(current))
+	r.authorities = authorities
+	expired := now.After(mesh.CertificateExpiry(r.credentials.Config()))
 	if expired && !r.expired {
 		n.log.Warn("certificate between nodes has expired, open links stay and new ones fail: renew it")
 	}

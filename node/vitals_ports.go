@@ -83,6 +83,12 @@ func (t *listenerTLS) certificates(port string) []vitals.Certificate {
 	return slices.Concat(describeChains(port, own.source, own.keys), authorities)
 }
 
+func (c *Credentials) authorities() []*x509.Certificate {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.trusted.all
+}
+
 func (c *Credentials) certificates() []vitals.Certificate {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -98,7 +98,8 @@ func FindUser(ctx context.Context, client *kgo.Client, name string) (User, error
 
 // ErrNoUser returns the error for a name that no user has.
 func ErrNoUser(name string) error {
-	return fmt.Errorf("there is no user %s: see 'troupe user list'", name)
+	return fmt.Errorf("there is no user %s: see 'troupe user list'. "+
+		"Logins by certificate or token are not listed, and end with 'troupe user block'", name)
 }
 
 // mechanisms returns those of a password, that of the client's own login last. Kafka accepts one
