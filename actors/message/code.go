@@ -65,6 +65,7 @@ const (
 	TransactionalIDNotFound            Code = 105
 	TransactionAbortable               Code = 120
 	KafkaStorageError                  Code = 56
+	UnknownProducerID                  Code = 59
 	DelegationTokenRequestNotAllowed   Code = 64
 	FencedLeaderEpoch                  Code = 74
 	UnknownLeaderEpoch                 Code = 75

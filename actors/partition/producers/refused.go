@@ -18,15 +18,20 @@ const (
 	// refusalExpiry is how long a producer has to repeat a refused batch. If it gives up and goes
 	// on without that batch, it gets OutOfOrderSequenceNumber from then on.
 	refusalExpiry = 10 * time.Second
+	// gapExpiry is Kafka's default for how long an idle transactional ID lasts.
+	gapExpiry = 7 * 24 * time.Hour
 )
 
-// Refused has the batches of idempotent producers that a partition has refused with a retriable
-// error.
+// Refused has the batches of idempotent producers that a partition has refused. The zero value has
+// none, and uses no memory.
 //
-// The producer may have sent further batches before it knew of the refusal. These are refused with
-// the same code. OutOfOrderSequenceNumber would be wrong, because the producer made no error;
-// librdkafka answers it with a new epoch, in which it repeats everything that it has in flight to
-// any partition. The zero value has no refusals and uses no memory.
+// After a retriable error, the batches that were already in flight get the same code.
+// OutOfOrderSequenceNumber would be wrong, because the producer made no error; librdkafka answers
+// it with a new epoch, in which it repeats everything that it has in flight to any partition.
+//
+// After a full budget or stream, librdkafka aborts its transaction and continues behind the refused
+// batch. OutOfOrderSequenceNumber would stall its next commit until that times out. With
+// UnknownProducerID it aborts at once, and gets a new epoch.
 type Refused struct{ byID map[int64]refusal }
 
 // refusal describes the first batch that was refused.
@@ -41,14 +46,22 @@ type refusal struct {
 // Note records a refusal. It ignores the refusal of a batch that follows a refused one.
 func (r *Refused) Note(b record.Batch, code message.Code, why string, now time.Time) {
 	id := b.ProducerID()
-	if id < 0 || !retriable(code) || r.CheckFollowing(b, now).Code != message.OK {
+	x := refusal{b.BaseSequence(), b.ProducerEpoch(), code, why, now.Add(refusalExpiry)}
+	switch {
+	case id < 0 || r.CheckFollowing(b, now).Code != message.OK:
+		return
+	case code == message.PolicyViolation && b.Attributes().Has(record.Transactional):
+		x.code = message.UnknownProducerID
+		x.message = "an earlier batch was refused: abort the transaction, and repeat it"
+		x.until = now.Add(gapExpiry)
+	case !retriable(code):
 		return
 	}
 	r.MakeRoom(refusalsMax)
 	if r.byID == nil {
 		r.byID = map[int64]refusal{}
 	}
-	r.byID[id] = refusal{b.BaseSequence(), b.ProducerEpoch(), code, why, now.Add(refusalExpiry)}
+	r.byID[id] = x
 }
 
 // MakeRoom keeps only the newest limit/2 refusals once there are limit. The batches that follow a
