@@ -91,8 +91,8 @@ func (s *Stream) applyPublishing(c stage.Context, out *publishing.Effects[apiReq
 		c.Log().Warn("stream: messages arrive faster than they are stored and are refused; have publishers wait for acknowledgements",
 			"stream", s.replica.name)
 	}
-	if out.RefusedIDs > 0 {
-		s.index.memory.pool.AddWaits(out.RefusedIDs)
+	if out.RefusedForMemory > 0 {
+		s.index.memory.pool.AddWaits(out.RefusedForMemory)
 	}
 	for _, b := range out.Abandoned {
 		adviseAbandoned(c, s.replica.name, b.ID, b.Reason)

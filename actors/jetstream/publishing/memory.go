@@ -21,7 +21,7 @@ func (p *Publisher[R]) checkMemory(v *View, m *Message, id string) *server.ApiEr
 	default:
 		return nil
 	}
-	p.effects().RefusedIDs++
+	p.effects().RefusedForMemory++
 	refusal := *server.NewJSStreamTooManyRequestsError()
 	if lacking != "" {
 		refusal.Description += ": the stream has no memory for more " + lacking +

@@ -113,9 +113,9 @@ type Effects[R any] struct {
 	Abandoned []Abandoned
 	// Send are messages for clients.
 	Send []message.NATSMessage
-	// Refused is how many messages were refused, with or without a response. RefusedIDs of them
-	// found the duplicate window full.
-	Refused, RefusedIDs int
+	// Refused is how many messages were refused, with or without a response. RefusedForMemory
+	// of them found no room for their ID, schedule or TTL.
+	Refused, RefusedForMemory int
 	// Conflicts are the refusals that rest on the state of the stream. They are sent if this node
 	// is known to lead.
 	Conflicts []message.NATSMessage
