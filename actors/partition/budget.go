@@ -17,7 +17,7 @@ func (l localLog) exceedsBudget(m *message.Append, v producers.Verdict) bool {
 	switch {
 	case v.Duplicate:
 		return false
-	case v.Code == message.OutOfOrderSequenceNumber:
+	case v.Code == message.OutOfOrderSequenceNumber, v.Code == message.UnknownProducerID:
 		bytes = 0
 	case v.Code != message.OK:
 		return false
