@@ -34,9 +34,9 @@ type team struct {
 	client  *kgo.Client
 }
 
-func (t *team) run(ctx context.Context, commands ...[]string) error {
+func (s *site) runAll(ctx context.Context, commands ...[]string) error {
 	for _, command := range commands {
-		if _, err := t.site.troupe(ctx, command...); err != nil {
+		if _, err := s.troupe(ctx, command...); err != nil {
 			return err
 		}
 	}
@@ -45,12 +45,15 @@ func (t *team) run(ctx context.Context, commands ...[]string) error {
 
 func (t *team) create(ctx context.Context) error {
 	return cmp.Or(t.site.createTopic(ctx, teamTopic, 1), t.site.createTopic(ctx, teamFullTopic, 1),
-		t.provision(ctx, t.site), t.run(ctx,
-			[]string{"budget", "set", teamTopic, "--bytes", "1GiB", "--partitions", "10"},
-			[]string{"budget", "set", teamFullTopic, "--bytes", "1"},
+		t.provision(ctx, t.site), t.setLimits(ctx, t.site), t.site.runAll(ctx,
 			[]string{"user", "block", teamLeaver, "--in-advance"},
 			[]string{"user", "block", teamReturner, "--in-advance"},
 			[]string{"user", "unblock", teamReturner}))
+}
+
+func (t *team) setLimits(ctx context.Context, at *site) error {
+	return at.runAll(ctx, []string{"budget", "set", teamTopic, "--bytes", "1GiB", "--partitions", "10"},
+		[]string{"budget", "set", teamFullTopic, "--bytes", "1"})
 }
 
 func (t *team) provision(ctx context.Context, at *site) error {
@@ -101,7 +104,7 @@ func (t *team) check(ctx context.Context) error {
 }
 
 func (t *team) remove(ctx context.Context) error {
-	return cmp.Or(t.site.deleteTopics(ctx, teamTopic, teamFullTopic), t.run(ctx,
+	return cmp.Or(t.site.deleteTopics(ctx, teamTopic, teamFullTopic), t.site.runAll(ctx,
 		[]string{"user", "unblock", teamLeaver},
 		[]string{"budget", "unset", teamTopic},
 		[]string{"budget", "unset", teamFullTopic}))
@@ -109,5 +112,5 @@ func (t *team) remove(ctx context.Context) error {
 
 // plantLoss removes the budget that is full.
 func (t *team) plantLoss(ctx context.Context) error {
-	return t.run(ctx, []string{"budget", "unset", teamFullTopic})
+	return t.site.runAll(ctx, []string{"budget", "unset", teamFullTopic})
 }

@@ -74,6 +74,12 @@ type provisioner interface {
 	provision(ctx context.Context, standby *site) error
 }
 
+// limiter is a workload with limits that no mirror copies.
+type limiter interface {
+	// setLimits is called with each new standby.
+	setLimits(ctx context.Context, standby *site) error
+}
+
 // resumer is a workload for which the manual has steps after the cluster went back in time.
 type resumer interface {
 	// resume is called between stop and start, when the site has its new addresses.

@@ -35,6 +35,11 @@ func (r *run) startStandby() *cluster {
 	standby := startCluster(r.t, r.primary.version)
 	there := &site{t: r.t, endpoints: standby.endpoints, release: standby.program}
 	r.each("provisioning the standby", func(w *runner, ctx context.Context) error {
+		if work, ok := w.work.(limiter); ok {
+			if err := work.setLimits(ctx, there); err != nil {
+				return err
+			}
+		}
 		work, ok := w.work.(provisioner)
 		if !ok || *copyUsers {
 			return nil
