@@ -105,9 +105,12 @@ func (r *Refused) CheckFollowing(b record.Batch, now time.Time) Verdict {
 	return Verdict{Code: x.code, Message: x.message}
 }
 
-// Appended forgets a producer's refusal after a successful append.
+// Appended forgets a producer's refusal after a successful append. A marker fills no gap.
 func (r *Refused) Appended(b record.Batch) {
 	if len(r.byID) == 0 {
+		return
+	}
+	if b.Attributes().Has(record.Control) && r.byID[b.ProducerID()].code == message.UnknownProducerID {
 		return
 	}
 	if delete(r.byID, b.ProducerID()); len(r.byID) == 0 {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/persistence/record"
 )
 
 func TestATransactionBehindAPolicyViolationMustGetANewEpoch(t *testing.T) {
@@ -12,6 +13,9 @@ func TestATransactionBehindAPolicyViolationMustGetANewEpoch(t *testing.T) {
 	r.Note(transactional(1, 0, 5, 1, 0), message.PolicyViolation, "full", noon)
 	r.Note(transactional(1, 0, 6, 1, 0), message.PolicyViolation, "full", noon)
 	r.Note(header(2, 0, 5, 1, 0), message.PolicyViolation, "full", noon)
+	abort := transactional(1, 0, -1, 1, 0)
+	abort[22] |= byte(record.Control)
+	r.Appended(abort)
 	later := noon.Add(time.Hour)
 	if v := r.CheckFollowing(transactional(1, 0, 7, 1, 0), later); v.Code != message.UnknownProducerID {
 		t.Errorf("the next transaction gets %v", v)
