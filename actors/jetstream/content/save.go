@@ -98,7 +98,7 @@ func Open(config server.StreamConfig, files index.Files, o index.OpenOptions) (*
 	c.kafkaRuns = e.KafkaRuns
 	c.LogStart = e.LogStart
 	c.IDsFrom = e.IDsFrom
-	c.SetConfig(config, Discard) // it may be another saved than when it was saved
+	c.SetConfig(config, Discard) // it may have changed since the save
 	return c, nil
 }
 
