@@ -56,8 +56,7 @@ func startRotation(t *testing.T, isApart bool) *rotation {
 		own, authority := r.path(folder, "localhost.pem"), r.path(folder, "ca.pem")
 		b := broker.New(t, t.TempDir(), "--node-id", strconv.Itoa(i+1), "--cluster", mesh[i], "--join", mesh[(i+1)%3],
 			"--bootstrap-expect", "3")
-		b.Args = append(b.Args, "--listeners", "PLAINTEXT://"+b.Addr+",SSL://"+encrypted[i],
-			"--set", "advertised.listeners=SSL://"+encrypted[i])
+		b.Args = append(b.Args, "--listeners", "PLAINTEXT://"+b.Addr+",SSL://"+encrypted[i])
 		for _, s := range []string{"cluster.secret=" + broker.Secret, "journal.file.bytes=1048576", "journal.files=2",
 			"cluster.tls.certificate=" + own, "cluster.tls.key=" + own, "cluster.tls.authority=" + authority,
 			"ssl.keystore.location=" + own, "ssl.truststore.location=" + authority, "ssl.client.auth=required"} {
@@ -279,13 +278,14 @@ func TestClientsThatARotationLocksOutAreFound(t *testing.T) {
 func TestARenewalForAnotherHostIsFoundWithoutAClient(t *testing.T) {
 	t.Parallel()
 	r := startRotation(t, true)
-	r.shell("troupe cert create --nodes other.example")
+	r.shell("troupe cert create --nodes 127.0.0.2; cp certificates/127.0.0.2.pem own.pem")
 	r.nodes[0].Kill()
-	r.nodes[0].Args = append(r.nodes[0].Args, "--set", "ssl.keystore.location="+r.path("own.pem"))
-	r.shell("cp certificates/localhost.pem own.pem")
+	r.nodes[0].Args = append(r.nodes[0].Args, "--set", "ssl.keystore.location="+r.path("own.pem"),
+		"--set", "advertised.listeners=SSL://127.0.0.2:0")
 	r.nodes[0].Start()
-	r.shell("cp certificates/other.example.pem own.pem")
-	r.awaitRefusal("clients", "port SSL", "other.example")
+	r.await()
+	r.shell("cp certificates/localhost.pem own.pem")
+	r.awaitRefusal("clients", "port SSL", "not 127.0.0.2")
 }
 
 func TestConsoleRenewsItsCertificate(t *testing.T) {
