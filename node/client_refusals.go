@@ -85,7 +85,8 @@ func checkFitness(keys []tls.Certificate, host string) error {
 	for _, key := range keys {
 		o := x509.VerifyOptions{DNSName: host, Roots: x509.NewCertPool(), CurrentTime: key.Leaf.NotBefore}
 		o.Roots.AddCert(key.Leaf)
-		if _, err = key.Leaf.Verify(o); err == nil {
+		_, err = key.Leaf.Verify(o)
+		if err == nil {
 			break
 		}
 	}

@@ -57,7 +57,7 @@ func DrawMix(seed uint64, nodes int) (m Mix) {
 	if r.IntN(6) == 0 && !m.Has(WithLastingFault) { // its bounds leave no time for a full stop
 		m |= WithMigration
 	}
-	if r.IntN(3) == 0 && m&(WithLastingFault|WithMigration) == 0 { // they need the newest feature level
+	if r.IntN(3) == 0 && m&(WithLastingFault|WithMigration) == 0 { // they need the newest level
 		m |= WithTeams
 	}
 	if nodes > 0 && nodes < len(rackNames) {

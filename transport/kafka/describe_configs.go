@@ -47,7 +47,7 @@ func onDescribeConfigs(c stage.Context, r *Request, q *kmsg.DescribeConfigsReque
 	}
 	w.Bytes = append(w.Bytes, piece...)
 	w.noTags()
-	r.countResponse(w.Response)
+	r.conn.opts.Memory.countResponse(r, w.Response)
 	r.endResponse(c, w.Response)
 }
 

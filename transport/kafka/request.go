@@ -130,7 +130,7 @@ func (r *Request) Respond(c stage.Context, resp kmsg.Response) {
 		r.Refuse(c, errLongString)
 		return
 	}
-	r.countResponse(a)
+	r.conn.opts.Memory.countResponse(r, a)
 	r.endResponse(c, a)
 }
 

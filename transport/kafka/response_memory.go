@@ -32,9 +32,8 @@ const (
 // below it, unless they ask for thousands of partitions.
 const freeEstimateMax = 1<<20 - 1
 
-// withResponseMemory calls then once there is memory for the response to q.
-func (r *Request) withResponseMemory(c stage.Context, q kmsg.Request, then func(stage.Context)) {
-	m := r.conn.opts.Memory
+// admitResponse calls then once there is memory for the response to q. m may be nil.
+func (m *Memory) admitResponse(c stage.Context, r *Request, q kmsg.Request, then func(stage.Context)) {
 	if m == nil {
 		then(c)
 		return
@@ -135,9 +134,8 @@ func (s *surveySizes) estimate(key int16, shareBytes int64) int64 {
 // note follows a larger size at once, and a smaller one slowly.
 func (s *surveySizes) note(key int16, bytes int) { s[key].Store(max(int64(bytes), s[key].Load()/8*7)) }
 
-// countResponse counts an encoded response until it is sent, unless it is small.
-func (r *Request) countResponse(a *Response) {
-	m := r.conn.opts.Memory
+// countResponse counts an encoded response until it is sent, unless it is small. m may be nil.
+func (m *Memory) countResponse(r *Request, a *Response) {
 	if m == nil {
 		return
 	}

@@ -82,7 +82,7 @@ func (q restoreQuery) markDeleted(c stage.Context, query *restoring.Query) {
 	ask := &message.MarkUsersDeleted{Names: query.DeletedUsers}
 	p := q.Image.Require(message.MessageLevel(ask), "Restoring the deletion of a user")
 	for i := 0; i < len(ask.Names) && p.Code == message.OK; i++ {
-		p = q.checkDeleted(ask.Names[i])
+		p = checkDeletedUser(q.Request, ask.Names[i])
 	}
 	if p.Code != message.OK {
 		q.reply(c, restoring.Reply{Problem: p})
@@ -93,14 +93,14 @@ func (q restoreQuery) markDeleted(c stage.Context, query *restoring.Query) {
 	})
 }
 
-// checkDeleted refuses to end the initial password of a super user, unless the client is one. The
-// client's own password ends only if somebody else can take over.
-func (q restoreQuery) checkDeleted(user string) message.Problem {
+// checkDeletedUser refuses to end the initial password of a super user, unless the client is one.
+// The client's own password ends only if somebody else can take over.
+func checkDeletedUser(r *Request, user string) message.Problem {
 	principal := message.UserPrefix + user
-	if code := q.checkActsFor(principal, access.OnCluster(kmsg.ACLOperationAlter)); code != message.OK {
+	if code := r.checkActsFor(principal, access.OnCluster(kmsg.ACLOperationAlter)); code != message.OK {
 		return message.Problem{Code: code, Message: user + " is in super.users: only a super user may delete it."}
 	}
-	if principal == q.Principal() && !q.Image.User(user).Exists && !hasStoredAdministrator(q.Request) {
+	if principal == r.Principal() && !r.Image.User(user).Exists && !hasStoredAdministrator(r) {
 		return message.Problem{Code: message.PolicyViolation, Message: "No other super user has a password."}
 	}
 	return message.Problem{}

@@ -193,6 +193,6 @@ func decoded[Q any, P interface {
 			r.Refuse(c, fmt.Errorf("the body cannot be decoded: %w", err))
 			return
 		}
-		r.withResponseMemory(c, q, func(c stage.Context) { handle(c, r, q) })
+		r.conn.opts.Memory.admitResponse(c, r, q, func(c stage.Context) { handle(c, r, q) })
 	}
 }
