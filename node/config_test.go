@@ -99,6 +99,7 @@ func TestAccessThatLocksOutIsNoted(t *testing.T) {
 		{map[string]string{"authorizer.class.name": "acl"}, "nobody can add one"},
 		{map[string]string{"super.users": "User:a"}, "super.users has no effect"},
 		{map[string]string{"authorizer.class.name": "acl", "super.users": "User:a"}, ""},
+		{map[string]string{"authorizer.class.name": "acl", "super.users": "User:a, User:b"}, "with semicolons"},
 		{map[string]string{"authorizer.class.name": "acl", "allow.everyone.if.no.acl.found": "true"}, ""},
 	} {
 		got, err := NewConfig(c.given)

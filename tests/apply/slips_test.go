@@ -68,6 +68,16 @@ func TestARemovedRightIsDrift(t *testing.T) {
 	c.apply(0, "--prune --scope user:u", reduced, "1 deleted")
 }
 
+func TestTheLastRemovedACLIsDrift(t *testing.T) {
+	t.Parallel()
+	const prune, topics = "--prune --scope pay*", "topics: {pay.in: }"
+	c := secured(t)
+	c.apply(0, prune, topics+"\nacls: [{user: pay-api, allow: read, topic: pay.in}]")
+	c.apply(4, "--exit-code "+prune, topics, "the files have none", "pay-api")
+	c.apply(0, prune+" --exclude acl:*", topics)
+	c.apply(0, prune, topics+"\nacls: []", "1 deleted")
+}
+
 func TestRemovedMetadataIsDrift(t *testing.T) {
 	t.Parallel()
 	c := open(t)
