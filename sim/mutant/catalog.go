@@ -232,7 +232,7 @@ var All = []Mutant{
 	{"tier-producers-unsent", 3, "A replica that starts where the tier ends gets no producers."},
 	{"young-partition-skipped", Swarm, "A group has no start in a partition that was added to its topic."},
 	{"old-position-committed", Swarm, "A member commits its position in a topic that was created again."},
-	{"block-cached", Teams, "An open connection does not notice a block."},
+	{"block-ignored", Teams, "A block stops nobody."},
 	{"block-kept", Teams, "A lifted block stays in force."},
 	{"budget-opens-unmeasured", Teams, "A new controller opens a full budget before it knows the sizes."},
 	{"budget-never-full", Teams, "A budget takes records beyond its limit."},

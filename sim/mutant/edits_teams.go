@@ -2,8 +2,7 @@ package mutant
 
 // teamEdits plant bugs in blocks and budgets.
 var teamEdits = []edit{
-	{"actors/broker/image/security.go", `return ACLVersion{i.acls, i.blocks}`,
-		`if planted.Is("block-cached") { return ACLVersion{i.acls, blocks{}} }; return ACLVersion{i.acls, i.blocks}`},
+	{"actors/broker/image/blocks.go", `i.BlockCount() == 0 {`, `i.BlockCount() == 0 || planted.Is("block-ignored") {`},
 	{"actors/broker/image/blocks.go", `all.byTerm.Delete(term + "\x00" + r.Name)`,
 		`if !planted.Is("block-kept") { all.byTerm.Delete(term + "\x00" + r.Name) }`},
 	{"actors/controller/metadata/budget_ledger.go", `s.FullAt > 0 && s.isComplete:`,

@@ -49,6 +49,9 @@ var hiddenBugs = []struct {
 		`if mayUseJournal &&`, `if !BUG && mayUseJournal &&`}},
 	{"background-starves", "TestBackgroundWorkNeverStarves", edit{"actors/disk/plan/scheduler.go",
 		`(isDue || !foregroundWaits)`, `(isDue && !BUG || !foregroundWaits)`}},
+	{"block-cached", "TestABlockEndsCachedDecisions", edit{"actors/broker/image/security.go",
+		`return ACLVersion{i.acls, i.blocks}`,
+		`if BUG { return ACLVersion{i.acls, blocks{}} }; return ACLVersion{i.acls, i.blocks}`}},
 	{"rest-unwoken", "TestALostWakeIsRepeated", edit{"actors/partition/rest.go",
 		`p.replica.EndRest()`, `if !BUG { p.replica.EndRest() }`}},
 }

@@ -27,6 +27,8 @@ type guard struct {
 	changes   int
 	healing   bool
 	done      bool
+	// hasLeaver is set once a user without a client is blocked for good.
+	hasLeaver bool
 }
 
 func newGuard(w World, h *check.History, s Spec, topics []*check.Topic) *guard {
@@ -40,6 +42,12 @@ func (g *guard) scheduleNext() { g.later(g.pace(g.spec.PaceMillis), g.changeNext
 
 // changeNext makes one change. Once the faults are over it allows the guests everything.
 func (g *guard) changeNext() {
+	if g.spec.Blocks && !g.hasLeaver { // without any block, a node looks none up
+		g.change(blockOf("User:leaver"), func(resp kmsg.Response, index int64) {
+			g.hasLeaver = index > 0 && hasChanged(resp)
+		})
+		return
+	}
 	for _, user := range guestNames {
 		if g.passwords[user] == nil || g.healing && g.lostPassword(user) || !g.healing && g.oneIn(20) {
 			g.setPassword(user)

@@ -16,7 +16,7 @@ var guestBlock = message.ACL{ResourceType: kmsg.ACLResourceTypeTopic, Pattern: k
 
 func creationOf(rule message.ACL) kmsg.Request {
 	if rule == guestBlock {
-		return blockRequest(protocol.BlockQuery{Set: &protocol.Block{Name: rule.Principal}})
+		return blockOf(rule.Principal)
 	}
 	return &kmsg.CreateACLsRequest{Version: 3, Creations: []kmsg.CreateACLsRequestCreation{{
 		ResourceType: rule.ResourceType, ResourceName: rule.Name, ResourcePatternType: rule.Pattern,
@@ -30,6 +30,10 @@ func deletionOf(rule message.ACL) kmsg.Request {
 	return &kmsg.DeleteACLsRequest{Version: 3, Filters: []kmsg.DeleteACLsRequestFilter{{
 		ResourceType: rule.ResourceType, ResourceName: &rule.Name, ResourcePatternType: rule.Pattern,
 		Principal: &rule.Principal, Host: &rule.Host, Operation: rule.Operation, PermissionType: rule.Permission}}}
+}
+
+func blockOf(principal string) kmsg.Request {
+	return blockRequest(protocol.BlockQuery{Set: &protocol.Block{Name: principal}})
 }
 
 func blockRequest(q protocol.BlockQuery) kmsg.Request {

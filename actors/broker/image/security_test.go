@@ -56,3 +56,12 @@ func TestAZeroByteHidesNoPrefix(t *testing.T) {
 		}
 	}
 }
+
+// A connection with a certificate has no login that a block could end.
+func TestABlockEndsCachedDecisions(t *testing.T) {
+	before := Empty()
+	after, _, err := before.Apply(1, &message.BlockRecord{Block: message.Block{Name: "ann"}})
+	if err != nil || after.ACLVersion() == before.ACLVersion() {
+		t.Errorf("the version of the rules is the same after a block: %v", err)
+	}
+}
