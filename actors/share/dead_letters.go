@@ -65,7 +65,7 @@ func (l *letters) advance(c stage.Context, g *group, r *reader, s *store) {
 	all := delivery.Letters{Group: g.name, Topic: r.topicName(), Partition: r.id.Index, Dead: state.Dead(lettersMax), BytesMax: to.bytesMax,
 		TopicID: r.image.PublicID(r.id.Topic).String(), Now: c.Now().UnixMilli()}
 	write := func(b delivery.LetterBatch) {
-		s.whenSaved(func(c stage.Context) { l.write(c, g, r.partition, state, to, b) })
+		s.whenSaved(func(c stage.Context) { l.write(c, g, s, state, to, b) })
 	}
 	if r.withholdsCopies(&g.settings) {
 		write(all.BuildWithheld())
@@ -91,7 +91,10 @@ func (l *letters) advance(c stage.Context, g *group, r *reader, s *store) {
 		})
 }
 
-func (l *letters) write(c stage.Context, g *group, p *partition, state *delivery.Queue, to letterTarget, b delivery.LetterBatch) {
+func (l *letters) write(
+	c stage.Context, g *group, s *store, state *delivery.Queue, to letterTarget, b delivery.LetterBatch,
+) {
+	p := s.partition
 	if g.permit.Refusal != "" {
 		l.failed(c, g, p, g.permit.Refusal)
 		return
@@ -109,6 +112,7 @@ func (l *letters) write(c stage.Context, g *group, p *partition, state *delivery
 		default:
 			*l = letters{}
 			state.FinishDead(b.Dead)
+			s.saveNow() // a restart before that save repeats the letters
 			if b.Omitted > 0 {
 				c.Log().Warn("dead letters were written without their records", "group", g.name, "topic", p.topicName(), "partition", p.id.Index,
 					"letters", b.Omitted)

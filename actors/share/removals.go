@@ -149,7 +149,7 @@ func (s *Share) decideRemoval(c stage.Context, r *removal) {
 func (r *removals) requestSave(s *store) {
 	if round := s.ticket().Round; round > r.requestedRound {
 		r.requestedRound = round
-		s.whenSaved(func(stage.Context) {})
+		s.saveNow()
 	}
 }
 

@@ -71,6 +71,9 @@ func (s *store) whenSaved(then func(c stage.Context)) {
 	s.waiters = append(s.waiters, saveWaiter{round: s.begun + 1, then: then})
 }
 
+// saveNow has the next round begin without saveDelay, also without changes.
+func (s *store) saveNow() { s.whenSaved(func(stage.Context) {}) }
+
 func (s *store) refuseWaiting(c stage.Context) {
 	for _, w := range s.waiters {
 		c.Answer(w.from, notLeader)
