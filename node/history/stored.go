@@ -40,13 +40,21 @@ func (s *Sources) storedBytes(t *image.Topic, index int32, closed closedLogs) (i
 
 // ledSizes returns the stored bytes of all partitions that this node leads.
 func (s *Sources) ledSizes(img *image.Image, closed closedLogs) map[message.PartitionID]int64 {
+	return LedSizes(img, s.Stage.Node(), func(t *image.Topic, index int32) (int64, bool) {
+		return s.storedBytes(t, index, closed)
+	})
+}
+
+// LedSizes returns the sizes of the partitions that a node leads, as far as sizeOf knows them.
+func LedSizes(img *image.Image, node message.NodeID,
+	sizeOf func(t *image.Topic, index int32) (bytes int64, isKnown bool)) map[message.PartitionID]int64 {
 	led := map[message.PartitionID]int64{}
 	for t := range img.Topics() {
 		for i := range int32(len(t.Partitions)) {
-			if t.Partitions[i].Leader != s.Stage.Node() {
+			if t.Partitions[i].Leader != node {
 				continue
 			}
-			if bytes, known := s.storedBytes(t, i, closed); known {
+			if bytes, isKnown := sizeOf(t, i); isKnown {
 				led[t.PartitionID(i)] = bytes
 			}
 		}

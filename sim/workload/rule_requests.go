@@ -9,8 +9,8 @@ import (
 	"github.com/troupe-broker/troupe/internal/protocol"
 )
 
-// guestBlock stands in the history for a block of the first guest, which denies it everything. Its
-// lack of a host tells it from every ACL.
+// guestBlock is how the history records a block of the first guest: as an ACL that denies it
+// everything. Every real ACL has a host, so none is equal to this one.
 var guestBlock = message.ACL{ResourceType: kmsg.ACLResourceTypeTopic, Pattern: kmsg.ACLResourcePatternTypeLiteral,
 	Name: "*", Principal: "User:guest-0", Operation: kmsg.ACLOperationAll, Permission: kmsg.ACLPermissionTypeDeny}
 

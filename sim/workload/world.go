@@ -245,24 +245,10 @@ func New(w World, h *check.History, s Spec, topics []*check.Topic) Client {
 		return newClassicGroupCopier(w, h, s)
 	case Reader:
 		return newChainReader(w, h, s)
-	case Streamer:
-		return newStreamClient(w, h, s)
-	case Deleter:
-		return &deleterClient{natsClient: newNATSClient(w, h, s)}
-	case Mirrorer:
-		return &mirrorClient{natsClient: newNATSClient(w, h, s)}
-	case Sharer:
-		return newSharer(w, h, s)
-	case Editor:
-		return newEditorClient(w, h, s)
-	case Bucket:
-		return &bucketClient{natsClient: newNATSClient(w, h, s)}
-	case Registrant:
-		return &registrant{connection: newConnection(w, h, s.Name), spec: s}
-	case ValidatedProducer:
-		return &validatedProducer{registrant: registrant{connection: newConnection(w, h, s.Name), spec: s}, leader: firstNode}
-	case SchemaCopier:
-		return &schemaCopier{connection: newConnection(w, h, s.Name), spec: s}
+	case Streamer, Deleter, Mirrorer, Sharer, Editor, Bucket:
+		return newNATSUser(w, h, s)
+	case Registrant, ValidatedProducer, SchemaCopier:
+		return newSchemaUser(w, h, s)
 	case TierSwitcher:
 		return newTierSwitcher(w, h, s, topics[s.Topic])
 	case Undeleter:
@@ -289,6 +275,32 @@ func New(w World, h *check.History, s Spec, topics []*check.Topic) Client {
 		return newHostile(w, s)
 	}
 	panic(fmt.Sprintf("workload: there is no client kind %q", s.Kind))
+}
+
+func newNATSUser(w World, h *check.History, s Spec) Client {
+	switch s.Kind {
+	case Streamer:
+		return newStreamClient(w, h, s)
+	case Deleter:
+		return &deleterClient{natsClient: newNATSClient(w, h, s)}
+	case Mirrorer:
+		return &mirrorClient{natsClient: newNATSClient(w, h, s)}
+	case Sharer:
+		return newSharer(w, h, s)
+	case Editor:
+		return newEditorClient(w, h, s)
+	}
+	return &bucketClient{natsClient: newNATSClient(w, h, s)}
+}
+
+func newSchemaUser(w World, h *check.History, s Spec) Client {
+	switch s.Kind {
+	case Registrant:
+		return &registrant{connection: newConnection(w, h, s.Name), spec: s}
+	case ValidatedProducer:
+		return &validatedProducer{registrant: registrant{connection: newConnection(w, h, s.Name), spec: s}, leader: firstNode}
+	}
+	return &schemaCopier{connection: newConnection(w, h, s.Name), spec: s}
 }
 
 func newQueueClient(w World, h *check.History, s Spec) Client {

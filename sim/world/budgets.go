@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/node"
+	"github.com/troupe-broker/troupe/node/history"
 	"github.com/troupe-broker/troupe/persistence/logview"
 )
 
@@ -23,14 +24,11 @@ func (n *Node) measureBudgets(s *stage.Simulated) {
 	if img == nil || n.paused {
 		return
 	}
-	led := map[message.PartitionID]int64{}
-	for t := range img.Topics() {
-		for i, p := range t.Partitions {
-			id := t.PartitionID(int32(i))
-			if view, isOpen := s.Published(message.PartitionAt(n.ID, id)).(logview.View); isOpen && p.Leader == n.ID {
-				led[id] = logview.StoredBytes(view)
-			}
+	node.ReportBudgetSizes(s, img, history.LedSizes(img, n.ID, func(t *image.Topic, index int32) (int64, bool) {
+		view, isOpen := s.Published(message.PartitionAt(n.ID, t.PartitionID(index))).(logview.View)
+		if !isOpen {
+			return 0, false
 		}
-	}
-	node.ReportBudgetSizes(s, img, led)
+		return logview.StoredBytes(view), true
+	}))
 }

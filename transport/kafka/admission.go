@@ -2,9 +2,11 @@ package kafka
 
 import "math"
 
-// A request that cannot start stays in its socket, where it takes none of the node's memory. So the
-// actor tells its socket whether the next one could start. Requests within a connection's first
-// headBytes are always read: they are not counted, and one of them may end a held heartbeat.
+// A request that cannot start stays in its socket, where it takes none of the node's memory. So a
+// socket reads a large request only with a permit from the connection's actor.
+//
+// Small requests need no permit while they fit into headBytes. They count against no share of the
+// memory, and the actor needs to see them: the next request ends a heartbeat that it holds.
 
 // readMode is which large requests a socket may read.
 type readMode uint8

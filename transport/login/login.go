@@ -34,7 +34,8 @@ const (
 	ErrEnded Refusal = "the login has ended"
 )
 
-// ErrKeysUnknown is no Refusal: the token may be right, and its client should try again.
+// ErrKeysUnknown is no Refusal: the token may be right, and its client should try again. Ports
+// use this name, since only Kafka's may import package auth.
 var ErrKeysUnknown = auth.ErrKeysUnknown
 
 // Credentials are what a client has sent. Only Chain has been checked, by the TLS handshake.
