@@ -73,8 +73,9 @@ func (t *listenerTLS) certificates(port string) []vitals.Certificate {
 	own, trusted, preceding, gained := t.own, t.trusted, t.preceding, t.gained
 	t.mu.Unlock()
 	authorities := describeAuthorities(port, trusted.source, trusted.authorities)
+	reliances := t.clients.Reliances()
 	for i, c := range renewal.FirstToExpire(trusted.authorities) {
-		reliance := t.clients.RelianceOn(c)
+		reliance := reliances.On(c)
 		authorities[i].Connections = reliance.Connections
 		if reliance.Connections > 0 && time.Since(gained) < rotationTime && slices.ContainsFunc(preceding, c.Equal) {
 			authorities[i].Client = reliance.Client.Subject.String()

@@ -29,16 +29,28 @@ type Reliance struct {
 	Client *x509.Certificate
 }
 
-// RelianceOn returns the open connections whose certificates were verified with an authority.
-func (t *Trust) RelianceOn(authority *x509.Certificate) (r Reliance) {
+// Reliances has what depends on each authority, by its encoded certificate.
+type Reliances map[string]Reliance
+
+// On returns what depends on one authority.
+func (r Reliances) On(authority *x509.Certificate) Reliance { return r[string(authority.Raw)] }
+
+// Reliances returns the open connections, by the authority that their certificates were verified
+// with.
+func (t *Trust) Reliances() Reliances {
+	byPointer := map[*x509.Certificate]Reliance{} // connections share the certificates of a pool
 	t.mu.Lock()
-	defer t.mu.Unlock()
 	for _, p := range t.checks {
-		if authority.Equal(p.authority) {
-			r = Reliance{r.Connections + 1, p.client}
-		}
+		byPointer[p.authority] = Reliance{byPointer[p.authority].Connections + 1, p.client}
 	}
-	return r
+	t.mu.Unlock()
+	delete(byPointer, nil)
+	all := Reliances{}
+	for authority, r := range byPointer {
+		r.Connections += all.On(authority).Connections
+		all[string(authority.Raw)] = r
+	}
+	return all
 }
 
 var errSessionEnded = errors.New("its session has lasted for connections.max.reauth.ms")

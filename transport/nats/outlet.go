@@ -3,7 +3,6 @@ package nats
 import (
 	"errors"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -43,6 +42,9 @@ type outlet struct {
 	// belongs to the server's writer.
 	writing      sync.Mutex
 	serverWrites bool
+	// unsent is the argument of one write, which consumes it, and vector is its memory.
+	unsent net.Buffers
+	vector [writeChunksMax][]byte
 }
 
 // chunkBytes is the size of each chunk but the first, which may be smaller.
@@ -187,8 +189,8 @@ const writeChunksMax = 8
 func (o *outlet) writeChunks(chunks [][]byte) (rest [][]byte, err error) {
 	for len(chunks) > 0 && err == nil {
 		n := min(len(chunks), writeChunksMax)
-		buffers := net.Buffers(slices.Clone(chunks[:n]))
-		_, err = buffers.WriteTo(o.conn)
+		o.unsent = append(o.vector[:0], chunks[:n]...)
+		_, err = o.unsent.WriteTo(o.conn)
 		o.free(chunks[:n])
 		clear(chunks[:n])
 		chunks = chunks[n:]
