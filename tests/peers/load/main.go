@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"sort"
 	"strings"
 	"syscall"
@@ -79,6 +80,9 @@ func run(ctx context.Context, args []string) error {
 	o, err := parse(args[0], args[1:])
 	if err != nil {
 		return err
+	}
+	for _, dir := range filepath.SplitList(o.writeBack) {
+		go writeBackOften(ctx, dir)
 	}
 	r, err := cmd.run(ctx, o)
 	if r != nil {
