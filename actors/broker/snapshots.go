@@ -41,7 +41,7 @@ func (s *snapshotRounds) beginRound(c stage.Context) {
 	scans := &s.ledgers.Scans
 	s.pace.Observe(scans.Appended(), c.Now())
 	s.began = c.Now()
-	for _, id := range scans.TakeLargest(s.pace.Budget(), snapshots.RoundLogs) {
+	for _, id := range scans.TakeLargest(s.pace.Budget(), s.pace.RoundLogs()) {
 		replica := message.PartitionAt(c.Self().Node, id)
 		s.requests = append(s.requests, c.Ask(replica, &message.SaveSnapshot{}, saveSnapshotTimeout))
 	}

@@ -15,8 +15,12 @@ import (
 )
 
 const (
-	// RoundLogs is the most logs in a round. Their syncs share commits of the file system's journal.
-	RoundLogs = 8
+	// The syncs of a round share commits of the file system's journal, but appends wait for all of
+	// them: 50 ms for eight logs on a small disk. So only a heavy load gets rounds of that size.
+	heavyLogs = 8
+	lightLogs = 2
+	// A load is heavy from this share of the budget a second on.
+	heavyShare = 16
 	// CheckInterval is the time until the next check while the node is within its budget.
 	CheckInterval = 250 * time.Millisecond
 
@@ -24,7 +28,7 @@ const (
 	busyPauses  = 15
 	quietPauses = 3
 	// pauseMin limits the CPU time on a quick disk. With pauseMax, snapshots never starve.
-	pauseMin = 20 * time.Millisecond
+	pauseMin = 10 * time.Millisecond
 	pauseMax = 2 * time.Second
 	// A node is quiet while it appends less than this share of its budget a second.
 	quietShare = 128
@@ -66,6 +70,14 @@ func (p *Pace) Budget() int64 {
 		return p.limits.QuietBytes()
 	}
 	return p.limits.ScanBytes
+}
+
+// RoundLogs returns the most logs for the next round.
+func (p *Pace) RoundLogs() int {
+	if p.bytesPerSecond < p.limits.ScanBytes/heavyShare {
+		return lightLogs
+	}
+	return heavyLogs
 }
 
 // Pause returns the time between a round that took so long and the next.

@@ -34,7 +34,7 @@ func (n *node) run(length time.Duration, bytesPerSecond int64, round time.Durati
 	for end := n.now.Add(length); n.now.Before(end); {
 		n.pace.Observe(n.ledgers.Scans.Appended(), n.now)
 		passed := CheckInterval
-		for _, id := range n.ledgers.Scans.TakeLargest(n.pace.Budget(), RoundLogs) {
+		for _, id := range n.ledgers.Scans.TakeLargest(n.pace.Budget(), n.pace.RoundLogs()) {
 			n.unsaved[id.Index] = 0
 			written++
 			passed = round + n.pace.Pause(round)
@@ -75,8 +75,17 @@ func TestABusyDiskGetsFewSnapshots(t *testing.T) {
 func TestAQuietNodeReturnsToLessThanItsBudget(t *testing.T) {
 	n := newNode(2000)
 	n.run(25*time.Second, 100*mib, 300*ms)
-	if _, scan := n.run(20*time.Second, 200<<10, 10*ms); scan > 17*mib {
+	if _, scan := n.run(20*time.Second, 200<<10, 4*ms); scan > 17*mib {
 		t.Errorf("%d MiB are left", scan/mib)
+	}
+}
+
+func TestALightLoadGetsSmallRounds(t *testing.T) {
+	for bytesPerSecond, want := range map[int64]int{200 << 10: 2, 5 * mib: 2, 20 * mib: 8} {
+		n := newNode(2000)
+		if n.run(5*time.Second, bytesPerSecond, 10*ms); n.pace.RoundLogs() != want {
+			t.Errorf("%d bytes a second: %d logs in a round", bytesPerSecond, n.pace.RoundLogs())
+		}
 	}
 }
 
