@@ -48,6 +48,8 @@ type Parts struct {
 	Tails vfs.TailOptions
 	// NoZerosAhead is that of journal.Options. The simulator tries both.
 	NoZerosAhead bool
+	// AlwaysPacks is that of disk.Options. The simulator tries both.
+	AlwaysPacks bool
 	// MemoryBytes is the memory limit, of which the actors get their shares.
 	MemoryBytes int64
 	// Cores is the number of processors that the node may use; 0 in the simulator.
@@ -172,6 +174,7 @@ func (p *Parts) diskOptions(l setting.Layers) disk.Options {
 		RoundBytes:    p.RoundBytes,
 		BulkBytes:     p.BulkBytes,
 		Tails:         p.Tails,
+		AlwaysPacks:   p.AlwaysPacks,
 		NoZerosAhead:  p.NoZerosAhead,
 		Spans:         p.Spans,
 	}

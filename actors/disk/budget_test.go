@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/disk/plan"
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/tests/long"
 )
 
@@ -123,6 +124,37 @@ func TestManyLogsKeepUpWithFewOperations(t *testing.T) {
 	c.run(3*time.Second, 15*time.Second)
 	if s := c.stats(); s.Checkpoints == 0 || p.percentile(99) > time.Second {
 		t.Errorf("%d checkpoints: %v", s.Checkpoints, p)
+	}
+}
+
+func TestALightLoadOnManyLogsLeavesNothingToTheKernel(t *testing.T) {
+	c := newCloud(t, smallDisk)
+	p := c.produce(load{partitions: 2000, rate: 4400, batch: 15, inFlight: 5})
+	c.writeBackAll()
+	c.run(3*time.Second, 100*time.Second)
+	if s := c.stats(); s.Checkpoints == 0 || s.Direct.Files > 0 || p.percentile(99) > 60*time.Millisecond {
+		t.Errorf("%d checkpoints and %d direct syncs: %v", s.Checkpoints, s.Direct.Files, p)
+	}
+	t.Log(p)
+}
+
+// The cloud's batches shrink to almost nothing.
+func TestTheJournalCompressesOnlyWhenBytesAreShort(t *testing.T) {
+	for _, want := range []struct {
+		level message.Level
+		rate  int
+		packs bool
+	}{{message.Level8, 84_000, true}, {message.Level8, 20_000, false}, {message.FloorLevel, 84_000, false}} {
+		c := newCloud(t, gp3)
+		c.setLevel(want.level)
+		p := c.produce(smallBatches(want.rate))
+		c.run(4*time.Second, 0)
+		before := c.stats().SyncedBytes()
+		c.run(0, 2*time.Second)
+		packs := c.stats().SyncedBytes()-before < int64(p.acked*recordBytes/2)
+		if packs != want.packs || (packs && p.percentile(99) > 30*time.Millisecond) {
+			t.Errorf("%+v: it packs: %v; %v", want, packs, p)
+		}
 	}
 }
 

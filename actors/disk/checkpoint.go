@@ -77,6 +77,9 @@ const (
 	saveCost              = 2 * time.Millisecond
 	// flushPauseMax limits the pause between two groups of files.
 	flushPauseMax = 250 * time.Millisecond
+	// evenLogs is how many logs a checkpoint syncs in half of its interval, unless it has more or
+	// must hurry. That is 66 a second, which a small disk can spare.
+	evenLogs = 2000
 
 	// shutdownFlushTimeout limits how long a clean shutdown syncs files. The rest stays in the
 	// journal and is replayed at the next start.
@@ -96,7 +99,8 @@ func (d *Disk) checkpointDue(c stage.Context) {
 	d.beginCheckpoint(c)
 }
 
-// checkpointIfDue begins a checkpoint when half of the ring is in use or much was synced directly.
+// checkpointIfDue begins a checkpoint when much was synced directly, or three eighths of the ring
+// are in use. It then has the next three eighths to run in, and they are all that it leaves in use.
 func (d *Disk) checkpointIfDue(c stage.Context) {
 	cp := &d.checkpoint
 	d.scheduleCheckpoint(c)
@@ -109,7 +113,7 @@ func (d *Disk) checkpointIfDue(c stage.Context) {
 	case !d.shutdownCaller.IsZero() && d.idle():
 		d.beginCheckpoint(c)
 	case c.Now().Sub(cp.failedAt) < diskFullPause: // a failed checkpoint is not repeated at once
-	case d.journalUsed*2 > d.journal.Size() && cp.changed, cp.directBytes > checkpointDirectBytes && c.Now().Sub(cp.began) > checkpointPause:
+	case d.journalUsed*8 > d.journal.Size()*3 && cp.changed, cp.directBytes > checkpointDirectBytes && c.Now().Sub(cp.began) > checkpointPause:
 		d.beginCheckpoint(c)
 	}
 }
@@ -123,6 +127,7 @@ func (d *Disk) beginCheckpoint(c stage.Context) {
 	cp.running = true
 	cp.changed = false
 	cp.directBytes = 0
+	d.inUse.endPeriod()
 	cp.queue = cp.queue[:0]
 	for _, p := range d.order {
 		if p.needsFlush() {
@@ -149,7 +154,22 @@ func (d *Disk) paceCheckpoint() {
 	cp.haste = d.scheduler.Hurry(done, due)
 }
 
-func (d *Disk) groupFiles() int { return min(d.checkpoint.haste*d.opts.Parallel, d.parallelMax()) }
+// groupFiles returns how many files are synced together: 4 by default, and 128 in the greatest
+// haste.
+func (d *Disk) groupFiles() int {
+	haste := d.checkpoint.haste
+	return min(max(d.opts.Parallel*max(haste*haste, 2)/8, 1), d.parallelMax())
+}
+
+// groupPause returns the time until the next group, after one with so many logs. It is at least as
+// long as that one took, so that commits get their share of the disk. It has a limit, because a
+// jump of the clock looks like a long sync, and the journal grows beyond its ring meanwhile.
+func (d *Disk) groupPause(now time.Time, logs int) time.Duration {
+	cp := &d.checkpoint
+	took := now.Sub(cp.groupBegan)
+	turns := d.opts.CheckpointInterval / 2 * time.Duration(logs) / time.Duration(max(cp.partitions, evenLogs))
+	return min(max(took, turns-took), flushPauseMax)
+}
 
 // flushNext syncs the next handful of files, or saves the checkpoint when there are none left.
 func (d *Disk) flushNext(c stage.Context) {
@@ -256,9 +276,7 @@ func (d *Disk) addFlush(p *partitionState) {
 	}
 }
 
-// flushDone records the synced files. The next handful follows after a pause as long as this one
-// took, so that commits get their share of the disk. The pause has a limit, because a jump of the
-// clock looks like a long sync, and the journal grows beyond its ring meanwhile.
+// flushDone records the synced files, and goes on with the next group.
 func (d *Disk) flushDone(c stage.Context, m *flushDone) {
 	cp := &d.checkpoint
 	d.scheduler.End(c.Now(), m.job)
@@ -267,9 +285,10 @@ func (d *Disk) flushDone(c stage.Context, m *flushDone) {
 		d.finishFlush(c, p, m.errs)
 		d.direct.offer(p)
 	}
+	pause := d.groupPause(c.Now(), len(cp.flushing))
 	cp.flushing = cp.flushing[:0]
 	d.recoverWaiting(c)
-	if pause := min(c.Now().Sub(cp.groupBegan), flushPauseMax); len(cp.queue) > 0 && cp.haste == 1 {
+	if len(cp.queue) > 0 && cp.haste == 1 {
 		c.After(pause, &flushNext{})
 	} else {
 		d.flushNext(c)

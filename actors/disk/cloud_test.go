@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -58,6 +59,33 @@ func newCloud(t *testing.T, l limits) *cloud {
 func (c *cloud) setLimits(l limits) {
 	c.disk.SetBudget(vfs.Budget{Operations: l.operations, Bytes: l.mib * (1 << 20) / scale,
 		OperationBytes: 256 << 10 / scale, Latency: l.latency, Burst: l.burst, Wait: c.stage.Queue})
+}
+
+// writeBackAll stands for the kernel, which writes all dirty pages every 30 s.
+func (c *cloud) writeBackAll() {
+	c.world.After(30*time.Second, func() {
+		for _, p := range c.producers {
+			for _, log := range p.logs {
+				file, err := c.disk.Open(log.file.Path())
+				if err != nil || errors.Join(vfs.WriteBack(file, 0), file.Close()) != nil {
+					c.t.Fatalf("%s cannot be written back", log.file.Path())
+				}
+			}
+		}
+		c.disk.TakeDelay()
+		c.writeBackAll()
+	})
+}
+
+// metadataAt is what the broker actor publishes.
+type metadataAt message.Level
+
+func (m metadataAt) Level() message.Level { return message.Level(m) }
+
+func (c *cloud) setLevel(level message.Level) {
+	c.stage.Spawn(message.BrokerAt(1), func() stage.Actor {
+		return stage.ActorFunc(func(at stage.Context) { at.Publish(metadataAt(level)) })
+	})
 }
 
 // run lets the load settle, and then measures it.

@@ -44,6 +44,7 @@ func (d *Disk) commit(c stage.Context, m *message.Commit) {
 	if m.Batch != nil {
 		d.scheduler.Arrived(now, m.Partition.Topic, int64(len(m.Batch)))
 		d.pace.Arrived(now, m.LogEnd-m.BaseOffset, !d.idle())
+		p.trickle.Add(now, int64(len(m.Batch)), d.opts.BulkBytes)
 		p.mustSync = p.bulk.Observe(now, p.laterBytes, d.opts.BulkBytes) || p.mustSync
 	}
 	if p.mustSync {
@@ -157,6 +158,7 @@ func (d *Disk) finishPartition(c stage.Context, p *partitionState) {
 			d.queueMarker(p)
 		}
 	} else {
+		d.inUse.count(p, d.sweeper.tails)
 		d.queueWriteback(p)
 	}
 	d.checkpoint.changed = true

@@ -15,7 +15,7 @@ import (
 const (
 	// directRoundsMax limits the direct rounds that run at a time. Each takes a worker of the stage.
 	directRoundsMax = 8
-	// roundParallel is how many times more files rounds sync at once than a checkpoint without haste.
+	// roundParallel is the factor of Options.Parallel for how many files rounds sync at once.
 	// File systems commit their own journal once for all syncs that wait for it, so with a thousand
 	// files this makes a round a third faster.
 	roundParallel = 8

@@ -47,7 +47,9 @@ type Options struct {
 	Tails vfs.TailOptions
 	// NoZerosAhead is that of journal.Options.
 	NoZerosAhead bool
-	// Parallel is the least number of files that a checkpoint syncs at a time; 16 by default, and 1 in
+	// AlwaysPacks has the journal compress its rounds, even if the disk has bytes to spare.
+	AlwaysPacks bool
+	// Parallel is the unit for how many files are synced at a time; 16 by default, and 1 in
 	// simulation, where nothing runs in parallel.
 	Parallel int
 	// CheckpointInterval is the time between checkpoints while anything changes; 60 s by default.
@@ -94,6 +96,8 @@ type Disk struct {
 
 	// journal is nil until it is open.
 	journal *journal.Journal
+	// packer belongs to the running round.
+	packer journal.Packer
 	// openErr is the reason why the journal cannot be opened; it is final.
 	openErr error
 	// waitingRecovers wait until the journal is open, or until a checkpoint has finished with the
@@ -133,6 +137,7 @@ type Disk struct {
 	checkpoint checkpoint
 	writeback  writeback
 	sweeper    tailSweeper
+	inUse      logsInUse
 	// firstRound is the first journal round that the durable checkpoint still needs.
 	firstRound uint64
 	// shutdownCaller is the sender of CloseDisk; zero until a shutdown begins.

@@ -46,7 +46,10 @@ type partitionState struct {
 	unsyncedFiles []logsync.Syncer
 	flush         partitionFlush
 
-	bulk plan.Bulk
+	bulk    plan.Bulk
+	trickle plan.Trickle
+	// countedIn is the period of logsInUse that has counted the partition last, from 1 on.
+	countedIn uint64
 	// unwritten is the number of appended bytes that may not have been sent to the device.
 	unwritten int64
 	// writeLimit is how many more of them are written before the next sync. Without it, a partition

@@ -48,7 +48,11 @@ type round struct {
 }
 
 // journalDone reports the journal write.
-type journalDone struct{ err error }
+type journalDone struct {
+	// saved is the number of bytes that compression has saved.
+	saved int64
+	err   error
+}
 
 const (
 	// markersMax limits the sync markers of a round that no replica waits for.
@@ -119,11 +123,22 @@ func (d *Disk) writeJournal(c stage.Context) {
 	r := &d.round
 	r.running = true
 	r.job = d.scheduler.BeginRound(r.began, r.journalBytes)
-	j, entries := d.journal, r.entries
+	j, entries, packer := d.journal, r.entries, &d.packer
+	packs := (d.opts.AlwaysPacks || d.scheduler.LacksBytes()) && mayPack(c)
 	c.Offload(d.expectedTime(0, 0, r.journalBytes), func() any {
-		_, err := j.Write(entries)
-		return &journalDone{err}
+		done := &journalDone{}
+		if packs {
+			done.saved = packer.Pack(entries)
+		}
+		_, done.err = j.Write(entries)
+		return done
 	})
+}
+
+// mayPack reports whether every release that may open this journal reads compressed batches.
+func mayPack(c stage.Context) bool {
+	metadata, ok := c.Published(message.BrokerAt(c.Self().Node)).(interface{ Level() message.Level })
+	return ok && metadata.Level() >= message.Level8
 }
 
 // expectedTime is how long a round is expected to take, for the simulator's clock.
@@ -135,10 +150,10 @@ func (d *Disk) expectedTime(files int, direct, journal int64) time.Duration {
 func (d *Disk) journalDone(c stage.Context, m *journalDone) {
 	r := &d.round
 	took, needsSpace := c.Now().Sub(r.began), errors.Is(m.err, vfs.ErrDiskFull) && r.hasBatches()
-	d.scheduler.End(c.Now(), r.job)
+	d.scheduler.EndRound(c.Now(), r.job, m.saved)
 	if m.err == nil {
 		d.plan.JournalWritten(c.Now(), r.journalBytes, took)
-		d.stats.Journal.add(0, r.journalBytes, took)
+		d.stats.Journal.add(0, r.journalBytes-m.saved, took)
 		d.markersWritten()
 	} else {
 		d.fallBack(c, m.err, needsSpace)

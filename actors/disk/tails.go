@@ -38,3 +38,20 @@ func (s *tailSweeper) swept(c stage.Context) {
 	s.running = false
 	s.schedule(c)
 }
+
+// logsInUse counts the partitions that take the journal, for the tails. A period lasts from the
+// beginning of one checkpoint to that of the next, and the larger count of the last two is valid.
+type logsInUse struct {
+	period          uint64
+	present, before int
+}
+
+func (u *logsInUse) count(p *partitionState, tails *vfs.Tails) {
+	if p.countedIn != u.period+1 {
+		p.countedIn = u.period + 1
+		u.present++
+		tails.SetLogsInUse(max(u.present, u.before))
+	}
+}
+
+func (u *logsInUse) endPeriod() { *u = logsInUse{period: u.period + 1, before: u.present} }

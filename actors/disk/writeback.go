@@ -24,6 +24,8 @@ type writeBackNext struct{}
 const (
 	// writebackShare divides Options.BulkBytes, for how much of one partition is worth an operation.
 	writebackShare = 2
+	// crowdedShare takes its place while the tails need room.
+	crowdedShare = 8
 	// writebackPause is the least time from the beginning of a portion to that of the next.
 	writebackPause = 2 * time.Millisecond
 	// writebackOverdue multiplies Options.BulkBytes, for how much a partition must have to join the
@@ -43,8 +45,11 @@ func (w *writeback) holdsUpCommits() bool {
 // writebackBytes returns how much of one partition is worth a write. A saturated disk has no
 // operations to spare.
 func (d *Disk) writebackBytes() int64 {
-	if d.scheduler.IsSaturated() {
+	switch {
+	case d.scheduler.IsSaturated():
 		return writebackOverdue * d.opts.BulkBytes
+	case d.sweeper.tails.NeedRoom():
+		return d.opts.BulkBytes / crowdedShare
 	}
 	return d.opts.BulkBytes / writebackShare
 }

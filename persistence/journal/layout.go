@@ -44,7 +44,12 @@ type Entry struct {
 	Offset      int64
 	// Batch is nil for all other kinds.
 	Batch []byte
+	// isPacked is set if Batch is compressed.
+	isPacked bool
 }
+
+// packedFlag is the sixth byte of an entry whose batch is compressed.
+const packedFlag = 1
 
 // header is the header of a file.
 type header struct {
@@ -146,6 +151,9 @@ func padToPage(n int64) int64 { return (n + pageSize - 1) / pageSize * pageSize 
 func (e *Entry) encode(b []byte) {
 	binary.BigEndian.PutUint32(b, uint32(len(e.Batch)))
 	b[4], b[5], b[6], b[7] = byte(e.Kind), 0, 0, 0
+	if e.isPacked {
+		b[5] = packedFlag
+	}
 	binary.BigEndian.PutUint32(b[8:], uint32(e.LeaderEpoch))
 	binary.BigEndian.PutUint32(b[12:], uint32(e.Partition.Index))
 	copy(b[16:], e.Partition.Topic[:])
@@ -159,6 +167,7 @@ func decodeEntry(b []byte) (e Entry, rest []byte, ok bool) {
 	}
 	length := int64(binary.BigEndian.Uint32(b))
 	e.Kind = Kind(b[4])
+	e.isPacked = b[5] == packedFlag
 	if e.Kind < Batch || e.Kind > SyncMarker || length > int64(len(b)-entrySize) || (e.Kind == Batch) == (length == 0) {
 		return e, b, false
 	}

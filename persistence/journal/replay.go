@@ -42,6 +42,7 @@ type EntryRef struct {
 	file     vfs.File
 	position int64
 	length   int
+	isPacked bool
 }
 
 // Open reads the journal and prepares it for writing. Rounds before c.FirstRound are not needed.
@@ -178,7 +179,11 @@ func LoadEntries(refs []EntryRef) ([]logsync.JournalEntry, error) {
 		}
 		b := slab[:r.length:r.length]
 		slab = slab[r.length:]
-		if _, err := r.file.ReadAt(b, r.position); err != nil {
+		_, err := r.file.ReadAt(b, r.position)
+		if err == nil && r.isPacked {
+			b, err = unpack(b)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("journal %s: %d bytes at %d: %w", r.file.Path(), r.length, r.position, err)
 		}
 		if _, err := record.Check(b); err != nil {

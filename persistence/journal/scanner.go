@@ -141,7 +141,8 @@ func (s *scanner) addRound(f *file, r *round, body []byte, at int64) error {
 		}
 		if s.only == nil || *s.only == e.Partition {
 			start := at + int64(len(body)-len(after)-len(e.Batch))
-			s.addEntry(r.sequence, &e, EntryRef{Kind: e.Kind, LeaderEpoch: e.LeaderEpoch, Offset: e.Offset, file: f.f, position: start, length: len(e.Batch)})
+			s.addEntry(r.sequence, &e, EntryRef{Kind: e.Kind, LeaderEpoch: e.LeaderEpoch, Offset: e.Offset, file: f.f,
+				position: start, length: len(e.Batch), isPacked: e.isPacked})
 		}
 		rest = after
 	}

@@ -30,8 +30,8 @@ type tail struct {
 	from, to int64
 	// sealed is set once the tail takes no more appends.
 	sealed bool
-	// appended is set if there was an append since the last sweep.
-	appended bool
+	// sweeps counts those since the last append.
+	sweeps int
 	// sweptTo is where the tail ended at the last sweep.
 	sweptTo int64
 }
@@ -49,8 +49,8 @@ func (t *tail) allocate(from, to int64) bool {
 	if t.ended() {
 		return false
 	}
-	c, chunk := t.file.fs, t.tails.opts.ChunkBytes
-	to += min(max(to-t.origin, aheadChunksMin*chunk), aheadChunksMax*chunk)
+	c := t.file.fs
+	to += t.tails.aheadBytes(to-t.origin, c.space.Load().State())
 	allocate := func(f File) error { return allocateAhead(f, from, to) }
 	if !c.hasRoomForTails() || c.space.Load().Admit(Records, to-from) != nil || t.use(allocate) != nil {
 		_ = t.endLocked() // the caller's own write reports the error
@@ -75,7 +75,7 @@ func (t *tail) use(do func(File) error) error {
 func (t *tail) append(b []byte, at int64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.appended = true
+	t.sweeps = 0
 	if len(t.chunks) == 0 {
 		t.from = at
 		t.to = at
@@ -241,8 +241,11 @@ func (t *tail) closeFile() error {
 // sweep ends a tail that is idle or has failed, and writes one that has old bytes.
 func (t *tail) sweep() {
 	t.mu.Lock()
-	over, old := t.sealed || !t.appended, t.from < t.sweptTo
-	t.appended = false
+	over, old := t.sealed || t.sweeps > 0, t.from < t.sweptTo
+	if t.tails.areHeld() {
+		over, old = t.sealed || t.sweeps >= heldSweeps, false
+	}
+	t.sweeps++
 	t.sweptTo = t.to
 	t.mu.Unlock()
 	switch {

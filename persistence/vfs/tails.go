@@ -21,6 +21,8 @@ type TailOptions struct {
 	// BusyAppends is how many small appends within an Interval give a file a tail; 8 by default.
 	// Fewer would not pay for the system calls that begin and end it.
 	BusyAppends int
+	// FewLogs is the most logs in use whose dirty pages are left to the kernel; 64 by default.
+	FewLogs int
 }
 
 // Sizes in chunks.
@@ -32,6 +34,16 @@ const (
 	// aheadChunksMin and aheadChunksMax bound the disk space that is allocated ahead of a tail.
 	aheadChunksMin = 8
 	aheadChunksMax = 64
+	// heldChunksMin is the memory for each log below which writes cannot keep held tails within it.
+	heldChunksMin = 2
+)
+
+const (
+	// aheadShare divides the free disk space, for what all tails may allocate ahead.
+	aheadShare = 16
+	// heldSweeps is how many sweeps a held tail outlasts without an append. Ending it costs the disk
+	// an operation.
+	heldSweeps = 120
 )
 
 // Tails keeps the latest small appends to busy files in memory, and writes them in large pieces.
@@ -43,12 +55,18 @@ const (
 // A tail's disk space is allocated in advance, so a full disk does not keep it from being written.
 // If the write fails anyway, the tail stays readable, and those other uses fail until it succeeds.
 //
+// The kernel writes the dirty pages of all files in one burst, which stops a small disk for seconds
+// if there are thousands. So while many logs are in use, tails are held: every small append goes
+// into one, and stays there until its file is written back or synced.
+//
 // Tails is safe for concurrent use. A nil Tails has no tails.
 type Tails struct {
 	opts TailOptions
-	// held is the size of the chunks that tails have.
-	held   atomic.Int64
+	// used is the size of the chunks that tails have.
+	used   atomic.Int64
 	chunks sync.Pool
+	// logs is the number of logs in use.
+	logs atomic.Int64
 
 	mu sync.Mutex
 	// all is in the order in which the tails began. Sweep removes those that have ended.
@@ -65,6 +83,7 @@ func KeepTails(files FS, o TailOptions) *Tails {
 	o.ChunkBytes = cmp.Or(o.ChunkBytes, 16<<10)
 	o.Interval = cmp.Or(o.Interval, time.Second)
 	o.BusyAppends = cmp.Or(o.BusyAppends, 8)
+	o.FewLogs = cmp.Or(o.FewLogs, 64)
 	s := &Tails{opts: o}
 	s.chunks.New = func() any { return new(make([]byte, o.ChunkBytes)) }
 	c.tails.Store(s)
@@ -73,6 +92,31 @@ func KeepTails(files FS, o TailOptions) *Tails {
 
 // Interval returns the time between two sweeps.
 func (s *Tails) Interval() time.Duration { return s.opts.Interval }
+
+// SetLogsInUse takes the number of logs that have had small appends of late.
+func (s *Tails) SetLogsInUse(n int) {
+	if s != nil {
+		s.logs.Store(int64(n))
+	}
+}
+
+func (s *Tails) areHeld() bool { return s.logs.Load() > int64(s.opts.FewLogs) }
+
+// NeedRoom reports whether held tails should be written back before their memory runs out.
+func (s *Tails) NeedRoom() bool {
+	if s == nil || !s.areHeld() {
+		return false
+	}
+	return s.used.Load() > s.opts.Bytes*3/4 && s.logs.Load()*heldChunksMin*s.opts.ChunkBytes <= s.opts.Bytes
+}
+
+// aheadBytes returns how much disk space a tail allocates ahead whose file has grown so much.
+func (s *Tails) aheadBytes(grown int64, disk SpaceState) int64 {
+	if disk.Total > 0 {
+		grown = min(grown, disk.Free/aheadShare/max(s.logs.Load(), 1))
+	}
+	return min(max(grown, aheadChunksMin*s.opts.ChunkBytes), aheadChunksMax*s.opts.ChunkBytes)
+}
 
 // Any reports whether a sweep has anything to do.
 func (s *Tails) Any() bool {
@@ -85,7 +129,8 @@ func (s *Tails) Any() bool {
 }
 
 // Sweep writes the bytes that the previous sweep has seen already, and ends the tails that have had
-// no append since then. The next use of a file reports an error that persists.
+// no append since then. Held tails are spared. The next use of a file reports an error that
+// persists.
 func (s *Tails) Sweep() {
 	s.mu.Lock()
 	all := slices.Clone(s.all)
@@ -100,8 +145,8 @@ func (s *Tails) Sweep() {
 
 // reserveChunks counts n more chunks, unless that exceeds the limit.
 func (s *Tails) reserveChunks(n int64) bool {
-	if s.held.Add(n*s.opts.ChunkBytes) > s.opts.Bytes {
-		s.held.Add(-n * s.opts.ChunkBytes)
+	if s.used.Add(n*s.opts.ChunkBytes) > s.opts.Bytes {
+		s.used.Add(-n * s.opts.ChunkBytes)
 		return false
 	}
 	return true
@@ -111,11 +156,11 @@ func (s *Tails) releaseChunks(chunks []*[]byte) {
 	for _, chunk := range chunks {
 		s.chunks.Put(chunk)
 	}
-	s.held.Add(-int64(len(chunks)) * s.opts.ChunkBytes)
+	s.used.Add(-int64(len(chunks)) * s.opts.ChunkBytes)
 }
 
 func (s *Tails) beginTail(f *cachedFile, at int64) *tail {
-	t := &tail{tails: s, file: f, origin: at, allocated: at, appended: true}
+	t := &tail{tails: s, file: f, origin: at, allocated: at}
 	f.tail.Store(t)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,7 +188,7 @@ func (w *TailWriter) Append(file File, b []byte, at int64, now time.Time) bool {
 	}
 	t := f.tail.Load()
 	if t == nil {
-		if !w.countAppend(&s.opts, now) || !f.fs.hasRoomForTails() {
+		if !w.countAppend(s, now) || !f.fs.hasRoomForTails() {
 			return false
 		}
 		t = s.beginTail(f, at)
@@ -151,13 +196,17 @@ func (w *TailWriter) Append(file File, b []byte, at int64, now time.Time) bool {
 	return t.allocate(at, at+int64(len(b))) && t.append(b, at)
 }
 
-// countAppend reports whether an append makes the file busy.
-func (w *TailWriter) countAppend(o *TailOptions, now time.Time) bool {
-	if now.Sub(w.since).Abs() > o.Interval {
+// countAppend reports whether an append should begin a tail. Only one in an Interval does, since
+// the file may be unable to have any.
+func (w *TailWriter) countAppend(s *Tails, now time.Time) bool {
+	if now.Sub(w.since).Abs() > s.opts.Interval {
 		*w = TailWriter{since: now}
 	}
 	w.appends++
-	return w.appends == o.BusyAppends
+	if s.areHeld() {
+		return w.appends == 1
+	}
+	return w.appends == s.opts.BusyAppends
 }
 
 // End writes the tail of a file, and frees its memory and its spare disk space.

@@ -75,8 +75,8 @@ func (f *tailed) wantLast(n int64) {
 
 func (f *tailed) wantNothingHeld() {
 	f.Helper()
-	if f.tails.Any() || f.tails.held.Load() != 0 {
-		f.Errorf("%d tails have %d bytes", len(f.tails.all), f.tails.held.Load())
+	if f.tails.Any() || f.tails.used.Load() != 0 {
+		f.Errorf("%d tails have %d bytes", len(f.tails.all), f.tails.used.Load())
 	}
 }
 
@@ -158,6 +158,38 @@ func TestSweepsBoundTheAgeAndFreeIdleTails(t *testing.T) {
 	}
 }
 
+func TestTailsAreHeldAmongManyLogs(t *testing.T) {
+	f := newTailed(t, Memory(MemoryOptions{}))
+	f.tails.opts.BusyAppends = 8
+	f.tails.SetLogsInUse(f.tails.opts.FewLogs + 1)
+	if !f.append(10) {
+		t.Fatal("the first append is not in the tail")
+	}
+	for range heldSweeps {
+		f.tails.Sweep()
+	}
+	f.wantWritten(0)
+	f.tails.Sweep()
+	f.wantWritten(10)
+	f.wantNothingHeld()
+}
+
+func TestHeldTailsNeedRoomOnlyIfWritesCanMakeIt(t *testing.T) {
+	f := newTailed(t, Memory(MemoryOptions{}))
+	f.tails.opts.FewLogs = 1
+	f.tails.SetLogsInUse(8)
+	for chunks := 1; chunks <= 13; chunks++ {
+		if f.append(testChunk); f.tails.NeedRoom() != (chunks == 13) {
+			t.Fatalf("%d of 16 chunks need room: %v", chunks, f.tails.NeedRoom())
+		}
+	}
+	for _, logs := range []int{1, 9} {
+		if f.tails.SetLogsInUse(logs); f.tails.NeedRoom() {
+			t.Errorf("%d logs need room", logs)
+		}
+	}
+}
+
 func TestTheTailOfARemovedFileIsDropped(t *testing.T) {
 	f := newTailed(t, Memory(MemoryOptions{}))
 	f.append(10)
@@ -225,7 +257,7 @@ func TestATailWithReadersAndSweeps(t *testing.T) {
 	for range 2000 {
 		f.now = f.now.Add(2 * time.Second)
 		f.append(1 + rand.IntN(5*testChunk))
-		if held := f.tails.held.Load(); held > f.tails.opts.Bytes {
+		if held := f.tails.used.Load(); held > f.tails.opts.Bytes {
 			t.Fatalf("tails have %d bytes", held)
 		}
 	}

@@ -158,6 +158,7 @@ func (n *Node) Start() error {
 	validator := node.NewValidator(n.config, parser, func(validation.Outcome, int) {})
 	node.Raise(s, node.Parts{Config: n.config, Parallel: 1, RoundBytes: roundBytes, BulkBytes: bulkBytes,
 		NoZerosAhead: n.world.opts.NoZerosAhead, IndexBlock: indexBlock, Tails: n.world.opts.tails(),
+		AlwaysPacks:   n.world.opts.Seed%2 == 0,
 		PartSequences: partSequences, Contacts: n.cluster.contacts(), Directory: n.Directory(), MemoryBytes: memoryLimit(n.world.opts.Seed),
 		Parser: parser, Validator: validator, Store: n.Store, Level: n.Level, Version: "simulated",
 		Usage: n.usage(), ImageChanged: n.imageChanged(), Restart: n.world.opts.Restart})

@@ -20,5 +20,6 @@ func (o Options) tails() vfs.TailOptions {
 		ChunkBytes:  chunk,
 		Interval:    []time.Duration{50 * time.Millisecond, time.Second}[chance.IntN(2)],
 		BusyAppends: 1 + chance.IntN(3),
+		FewLogs:     []int{1, 4, 64}[chance.IntN(3)],
 	}
 }

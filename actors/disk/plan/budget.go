@@ -135,10 +135,14 @@ func (b *budget) isQueueFull(syncs int) bool {
 	return most > 0 && float64(syncs) >= most
 }
 
+// isFast reports whether the disk has shown no limit of bytes that matters.
+func (b *budget) isFast() bool {
+	return b.limits.Bytes == 0 || b.limits.Bytes >= float64(fastUnits*b.unit)
+}
+
 // hasAllowance reports whether the journal may take more bytes, and notes a refusal.
 func (b *budget) hasAllowance() bool {
-	isFast := b.limits.Bytes == 0 || b.limits.Bytes >= float64(fastUnits*b.unit)
-	ok := isFast || b.allowance > 0
+	ok := b.isFast() || b.allowance > 0
 	b.period.hasRefused = b.period.hasRefused || !ok
 	return ok
 }

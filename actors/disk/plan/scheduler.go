@@ -150,6 +150,16 @@ func (s *Scheduler) Way(now time.Time, topic message.TopicID, bytes int64, quick
 	return Journal
 }
 
+// Journaled counts bytes that take the journal without a choice.
+func (s *Scheduler) Journaled(bytes int64) { s.budget.spend(bytes) }
+
+// LacksBytes reports whether the disk is near its limit if each append is written twice. The
+// journal's rounds are then worth compressing.
+func (s *Scheduler) LacksBytes() bool {
+	const writes = 3 // two, and room for bursts
+	return !s.budget.isFast() && writes*s.budget.owed > s.budget.limits.Bytes
+}
+
 // RoundBytes returns the size at which a round of the journal is full, which is at most limit.
 func (s *Scheduler) RoundBytes(limit int64) int64 {
 	if s.budget.limits.Bytes == 0 {
@@ -234,6 +244,14 @@ func (s *Scheduler) BeginRound(now time.Time, bytes int64) JobID {
 	return s.Begin(now, Urgent, s.LoadOf(1, bytes))
 }
 
+// EndRound learns from a round of the journal, of which compression has saved so many bytes.
+func (s *Scheduler) EndRound(now time.Time, id JobID, saved int64) {
+	j := &s.jobs[s.indexOf(id)]
+	j.load = s.LoadOf(1, j.load.Bytes-saved)
+	s.budget.allowance += float64(saved)
+	s.End(now, id)
+}
+
 // Begin counts work that goes to the device.
 func (s *Scheduler) Begin(now time.Time, class Class, load Load) JobID {
 	s.advance(now)
@@ -255,12 +273,16 @@ func (s *Scheduler) Begin(now time.Time, class Class, load Load) JobID {
 
 // End learns from a job that has ended.
 func (s *Scheduler) End(now time.Time, id JobID) {
-	i := slices.IndexFunc(s.jobs, func(j job) bool { return j.id == id })
+	i := s.indexOf(id)
 	j := &s.jobs[i]
 	s.slices.learn(j, max(now.Sub(j.began), 0))
 	s.budget.addJob(j)
 	s.advance(now)
 	s.jobs = slices.Delete(s.jobs, i, i+1)
+}
+
+func (s *Scheduler) indexOf(id JobID) int {
+	return slices.IndexFunc(s.jobs, func(j job) bool { return j.id == id })
 }
 
 // Oldest returns for how long a job has been running, or 0. A large job is allowed the time that

@@ -1,0 +1,43 @@
+package journal
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/klauspost/compress/s2"
+
+	"github.com/troupe-broker/troupe/persistence/record"
+	"github.com/troupe-broker/troupe/persistence/vfs"
+)
+
+func TestPackedBatchesAreReplayedAsTheyWere(t *testing.T) {
+	random := entryOf(0, 1, 3000)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(random.Batch[record.HeaderSize:])
+	record.Batch(random.Batch).UpdateChecksum()
+	originals := []Entry{entryOf(0, 0, 3000), random, {Kind: MoveLogStart, Partition: partition(0)}, entryOf(0, 2, 500)}
+	entries := slices.Clone(originals)
+	if saved := new(Packer).Pack(entries); saved < 3000 || entries[1].isPacked {
+		t.Fatalf("%d bytes are saved, and random bytes are packed: %v", saved, entries[1].isPacked)
+	}
+	files := vfs.Memory(vfs.MemoryOptions{})
+	j, _ := mustOpen(t, files, Checkpoint{}, 1)
+	mustWrite(t, j, entries...)
+	_, found := mustOpen(t, files, Checkpoint{}, 2)
+	loaded, err := LoadEntries(found[0].Entries)
+	if err != nil || len(loaded) != len(originals) {
+		t.Fatalf("%d entries: %v", len(loaded), err)
+	}
+	for i, e := range loaded {
+		if !bytes.Equal(e.Batch, originals[i].Batch) {
+			t.Errorf("entry %d has changed", i)
+		}
+	}
+}
+
+func TestAnOversizedBlockIsRefused(t *testing.T) {
+	if _, err := unpack(s2.Encode(nil, make([]byte, packedBytesMax+1))); err == nil {
+		t.Error("it was decompressed")
+	}
+}
