@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-broker/troupe/actors/broker"
 	"github.com/troupe-broker/troupe/actors/broker/access"
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/controller"
 	"github.com/troupe-broker/troupe/actors/coordinator"
 	"github.com/troupe-broker/troupe/actors/coordinator/brain"
@@ -32,6 +33,8 @@ import (
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
 
+var _ disk.Metadata = (*image.Image)(nil)
+
 // Parts configure a node's actors, on the real stage and on the simulated one.
 type Parts struct {
 	Config *Config
@@ -48,7 +51,7 @@ type Parts struct {
 	Tails vfs.TailOptions
 	// NoZerosAhead is that of journal.Options. The simulator tries both.
 	NoZerosAhead bool
-	// AlwaysPacks is that of disk.Options. The simulator tries both.
+	// AlwaysPacks has the journal compress on any disk. The simulator tries both.
 	AlwaysPacks bool
 	// MemoryBytes is the memory limit, of which the actors get their shares.
 	MemoryBytes int64

@@ -113,7 +113,8 @@ func (d *Disk) checkpointIfDue(c stage.Context) {
 	case !d.shutdownCaller.IsZero() && d.idle():
 		d.beginCheckpoint(c)
 	case c.Now().Sub(cp.failedAt) < diskFullPause: // a failed checkpoint is not repeated at once
-	case d.journalUsed*8 > d.journal.Size()*3 && cp.changed, cp.directBytes > checkpointDirectBytes && c.Now().Sub(cp.began) > checkpointPause:
+	case d.journalUsed*8 > d.journal.Size()*3 && cp.changed,
+		cp.directBytes > checkpointDirectBytes && c.Now().Sub(cp.began) > checkpointPause:
 		d.beginCheckpoint(c)
 	}
 }

@@ -96,8 +96,6 @@ type Disk struct {
 
 	// journal is nil until it is open.
 	journal *journal.Journal
-	// packer belongs to the running round.
-	packer journal.Packer
 	// openErr is the reason why the journal cannot be opened; it is final.
 	openErr error
 	// waitingRecovers wait until the journal is open, or until a checkpoint has finished with the

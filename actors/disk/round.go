@@ -123,21 +123,24 @@ func (d *Disk) writeJournal(c stage.Context) {
 	r := &d.round
 	r.running = true
 	r.job = d.scheduler.BeginRound(r.began, r.journalBytes)
-	j, entries, packer := d.journal, r.entries, &d.packer
+	j, entries := d.journal, r.entries
 	packs := (d.opts.AlwaysPacks || d.scheduler.LacksBytes()) && mayPack(c)
 	c.Offload(d.expectedTime(0, 0, r.journalBytes), func() any {
 		done := &journalDone{}
 		if packs {
-			done.saved = packer.Pack(entries)
+			done.saved = j.Pack(entries)
 		}
 		_, done.err = j.Write(entries)
 		return done
 	})
 }
 
+// Metadata is what the disk reads of the broker actor's image.
+type Metadata interface{ Level() message.Level }
+
 // mayPack reports whether every release that may open this journal reads compressed batches.
 func mayPack(c stage.Context) bool {
-	metadata, ok := c.Published(message.BrokerAt(c.Self().Node)).(interface{ Level() message.Level })
+	metadata, ok := c.Published(message.BrokerAt(c.Self().Node)).(Metadata)
 	return ok && metadata.Level() >= message.Level8
 }
 

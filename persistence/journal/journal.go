@@ -93,6 +93,8 @@ type Journal struct {
 	// headers and pieces are reused for every round: the encoded headers, and what is written.
 	headers []byte
 	pieces  [][]byte
+	// blocks has the compressed batches of the last Pack.
+	blocks []byte
 }
 
 // initialFilesMax limits the empty files that a new journal begins with.

@@ -13,21 +13,18 @@ import (
 // reader allocate.
 const packedBytesMax = 1 << 20
 
-// Packer compresses the batches of a round. It takes each by itself, because a replay reads the
-// entries of one partition. The zero value is ready for use.
-type Packer struct{ blocks []byte }
-
-// Pack replaces the batches that shrink by an eighth, and returns the number of bytes saved. The
-// entries are valid until the next call.
-func (p *Packer) Pack(entries []Entry) (saved int64) {
+// Pack compresses the batches that shrink by an eighth, and returns the number of bytes saved. It
+// takes each by itself, because a replay reads the entries of one partition. The entries are valid
+// until the next call.
+func (j *Journal) Pack(entries []Entry) (saved int64) {
 	size := 0
 	for i := range entries {
 		if entries[i].mayShrink() {
 			size += s2.MaxEncodedLen(len(entries[i].Batch))
 		}
 	}
-	p.blocks = slices.Grow(p.blocks[:0], size)
-	free := p.blocks[:size]
+	j.blocks = slices.Grow(j.blocks[:0], size)
+	free := j.blocks[:size]
 	for i := range entries {
 		e := &entries[i]
 		if !e.mayShrink() {

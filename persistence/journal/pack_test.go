@@ -18,11 +18,11 @@ func TestPackedBatchesAreReplayedAsTheyWere(t *testing.T) {
 	record.Batch(random.Batch).UpdateChecksum()
 	originals := []Entry{entryOf(0, 0, 3000), random, {Kind: MoveLogStart, Partition: partition(0)}, entryOf(0, 2, 500)}
 	entries := slices.Clone(originals)
-	if saved := new(Packer).Pack(entries); saved < 3000 || entries[1].isPacked {
-		t.Fatalf("%d bytes are saved, and random bytes are packed: %v", saved, entries[1].isPacked)
-	}
 	files := vfs.Memory(vfs.MemoryOptions{})
 	j, _ := mustOpen(t, files, Checkpoint{}, 1)
+	if saved := j.Pack(entries); saved < 3000 || entries[1].isPacked {
+		t.Fatalf("%d bytes are saved, and random bytes are packed: %v", saved, entries[1].isPacked)
+	}
 	mustWrite(t, j, entries...)
 	_, found := mustOpen(t, files, Checkpoint{}, 2)
 	loaded, err := LoadEntries(found[0].Entries)

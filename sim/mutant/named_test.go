@@ -46,7 +46,7 @@ var hiddenBugs = []struct {
 	{"bulk-floods-device", "TestAQuietTopicStaysQuickBesideBulk", edit{"actors/disk/direct.go",
 		`if (hasRoom && slice.Fits(load)) ||`, `if BUG || (hasRoom && slice.Fits(load)) ||`}},
 	{"journal-exceeds-budget", "TestSmallBatchesKeepUpNearTheLimit", edit{"actors/disk/plan_round.go",
-		`if mayUseJournal &&`, `if !BUG && mayUseJournal &&`}},
+		`case !mayUseJournal ||`, `case BUG || !mayUseJournal ||`}},
 	{"background-starves", "TestBackgroundWorkNeverStarves", edit{"actors/disk/plan/scheduler.go",
 		`(isDue || !foregroundWaits)`, `(isDue && !BUG || !foregroundWaits)`}},
 	{"block-cached", "TestABlockEndsCachedDecisions", edit{"actors/broker/image/security.go",

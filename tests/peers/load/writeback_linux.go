@@ -17,7 +17,7 @@ const dirtyExpiry = 30 * time.Second
 func writeBackOften(ctx context.Context, dir string) {
 	const startWriting = 2 // SYNC_FILE_RANGE_WRITE
 	for sleep(ctx, dirtyExpiry); ctx.Err() == nil; sleep(ctx, dirtyExpiry) {
-		// Errors are those of files that the broker deletes meanwhile.
+		// The broker may delete files meanwhile, so errors are ignored.
 		_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 			if err != nil || !entry.Type().IsRegular() {
 				return nil
