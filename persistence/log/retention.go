@@ -90,7 +90,7 @@ func (l *Log) expired(r Retention, now time.Time) (n int, err error) {
 		if p.next <= l.start || (r.Bytes >= 0 && bytes >= r.Bytes) {
 			continue
 		}
-		if r.Age < 0 || r.Hold.Keeps(p.next) {
+		if r.Age < 0 || r.Hold.Keeps(p.next) || r.isYoung(&p, now) {
 			return i, nil
 		}
 		if since, err := r.agesFrom(&p); err != nil || now.Sub(since) <= r.Age {
@@ -98,6 +98,12 @@ func (l *Log) expired(r Retention, now time.Time) (n int, err error) {
 		}
 	}
 	return len(l.layout.segments), nil
+}
+
+// isYoung reports whether a segment's timestamps alone keep it. Asking for its arrival would write
+// its tail, and a check of thousands of logs would leave all their pages to the kernel.
+func (r Retention) isYoung(p *segmentView, now time.Time) bool {
+	return p.maxTime >= 0 && !r.ByLastWrite && now.Sub(time.UnixMilli(p.maxTime)) <= r.Age
 }
 
 // agesFrom returns the time from which a segment's age counts.

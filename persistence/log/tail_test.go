@@ -18,6 +18,10 @@ func TestWhichAppendsSurviveAKill(t *testing.T) {
 		"closed":      {(*Log).Close, 1},
 		"rolled":      {func(l *Log) error { return l.roll(l.End()) }, 1},
 		"synced":      {func(l *Log) error { return l.active().log.Sync() }, 1},
+		"checked by retention": {func(l *Log) error {
+			_, err := l.HasOld(Retention{Age: time.Hour, Bytes: -1, Below: l.End(), ByArrival: true}, time.Unix(2, 0))
+			return err
+		}, 0},
 		"no more syncs": {func(l *Log) error {
 			l.Configure(Config{})
 			return nil
