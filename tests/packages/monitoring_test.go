@@ -65,6 +65,7 @@ func servedMetrics(t *testing.T) []string {
 		"--set", "remote.storage.url=file://"+t.TempDir(), "--set", "broker.rack=a")
 	b.Start()
 	output(t, broker.Command(t, "topic", "create", "archive", "--config", "remote.storage.enable=true", "-b", b.Addr))
+	output(t, broker.Command(t, "budget", "set", "orders", "--bytes", "1GiB", "-b", b.Addr))
 	output(t, broker.Command(t, "backup", "create", t.TempDir(), "-b", b.Addr))
 	produce := broker.Command(t, "produce", "orders", "-b", b.Addr)
 	produce.Stdin = strings.NewReader("one\ntwo\n")
@@ -86,7 +87,8 @@ func servedMetrics(t *testing.T) []string {
 
 	return awaitMetrics(t, b, "troupe_group_lag{", "troupe_group_progress{", "troupe_nats_consumer_pending_messages{",
 		"troupe_disk_synced_bytes_total{", "troupe_queue_dead_total{", "troupe_mirror_time_left_seconds{",
-		"\ntroupe_backup_last_timestamp_seconds", "troupe_topic_stored_bytes{")
+		"\ntroupe_backup_last_timestamp_seconds", "troupe_topic_stored_bytes{", "troupe_budget_full{",
+		"troupe_budget_used{")
 }
 
 // awaitMetrics returns the lines of a node once they contain some texts.
@@ -111,6 +113,25 @@ func awaitMetrics(t *testing.T, b *broker.Broker, wanted ...string) []string {
 func linkMetrics(t *testing.T) []string {
 	c := broker.NewCluster(t, []broker.Place{{Data: t.TempDir(), NATS: true}, {Data: t.TempDir(), NATS: true}})
 	return awaitMetrics(t, c.Node(1), `link="nats"`)
+}
+
+// certifiedMetrics returns the lines of a node with a client that has a certificate.
+func certifiedMetrics(t *testing.T) []string {
+	dir := t.TempDir()
+	output(t, broker.Command(t, "cert", "create", "--nodes", "127.0.0.1", "--client", "anna", "--out", dir))
+	b := broker.New(t, t.TempDir(), "--set=listener.security.protocol.map=PLAINTEXT:SSL",
+		"--set=ssl.client.auth=required", "--set=ssl.keystore.location="+dir+"/127.0.0.1.pem",
+		"--set=ssl.truststore.location="+dir+"/ca.pem", "--set=http.security.protocol=PLAINTEXT")
+	b.Start()
+	consumer := broker.Command(t, "consume", "orders", "-b", b.Addr, "--ca", dir+"/ca.pem", "--cert", dir+"/anna.pem")
+	output(t, broker.Command(t, "topic", "create", "orders", "-b", b.Addr, "--ca", dir+"/ca.pem",
+		"--cert", dir+"/anna.pem"))
+	must(t, consumer.Start())
+	defer func() {
+		_ = consumer.Process.Kill()
+		_ = consumer.Wait()
+	}()
+	return awaitMetrics(t, b, "troupe_certificate_connections{")
 }
 
 // incidentMetrics returns lines for the metrics that only an incident creates, with the labels that
@@ -139,7 +160,8 @@ func operands(all []query) (split []query) {
 // TestQueriesUseServedMetrics checks the metrics, the labels and the values of labels.
 func TestQueriesUseServedMetrics(t *testing.T) {
 	t.Parallel()
-	served := slices.Concat(servedMetrics(t), linkMetrics(t), incidentMetrics(t), startTroubledWorker(t).metrics)
+	served := slices.Concat(servedMetrics(t), linkMetrics(t), certifiedMetrics(t), incidentMetrics(t),
+		startTroubledWorker(t).metrics)
 	metric := regexp.MustCompile(`\b((?:troupe|process|go)_\w+)(?:\{([^}]*)\})?`)
 	labels := regexp.MustCompile(`\b(?:by|on) \(([^)]*)\)|\{\{(\w+)\}\}`)
 	ofPrometheus := regexp.MustCompile(`^$|^(job|instance)\b`)
