@@ -123,6 +123,9 @@ func testInexactBesideUnchanged(f *fixture) {
 		stops(event("u", 1, `{"id":1,"body":"`+cdc.Unavailable+`","n":null}`)+"|"+cdc.After+"n=NaN", "t.n: NaN")
 	d := f.open(accepting + "t.n").write()
 	f.want(`{"body":"long","id":1,"n":null}`)
+	const ownSource = "|__debezium.context.runId=00000000-0000-8000-8000-000000000000"
+	d.write(event("c", 5, `{"id":5,"body":"`+cdc.Unavailable+`"}`) + `|__debezium.oldkey={"id":4}` + ownSource)
+	f.want(`{"body":"long","id":1,"n":null}`, `{"body":null,"id":5,"n":null}`)
 	d.stops(event("c", 3, `{"id":3,"body":"`+cdc.Unavailable+`"}`)+`|__debezium.oldkey={"id":2}`, "t.body: ")
 }
 

@@ -64,11 +64,10 @@ func (s *Sink) insertIncomplete(ctx context.Context, c change, refusal error) er
 	return s.apply(ctx, []change{c})
 }
 
-// checkIncomplete asks about a new row without its long values. Troupe's source leaves them out
-// only if its row is gone, so a delete follows.
+// checkIncomplete asks about a new row without its long values.
 func (s *Sink) checkIncomplete(record *connect.Record) error {
 	c := cdc.Parse(record)
-	if c.IsOwn() && c.MayBeNew() && s.options.deletes != "false" {
+	if c.IsDeletedLater() && s.options.deletes != "false" {
 		return nil
 	}
 	loss := connect.Loss{Cause: "a new row lacks its unchanged long values",
