@@ -42,17 +42,20 @@ func TestRequestsOverTLS(t *testing.T) {
 		h.views[message.BrokerAt(me)] = cluster(map[string]int{"t": 1}, config("t", "max.message.bytes", "20000000"))
 		h.views[address("t", 0)] = &onDisk{content, sendable{file}}
 	})
+	var batches [][]byte // building them can take longer than a connection may last
+	for _, n := range []int{1, 10, 1000, 1500, 20_000, 100_000, 700_000} {
+		batches = append(batches, batch(n))
+	}
 	conn := connect()
-	sizes := []int{1, 10, 1000, 1500, 20_000, 100_000, 700_000}
 	go func() {
-		for i, n := range sizes {
-			conn.Write(framed(request(produceOf(-1, "t", batch(n)), 9, int32(i))))
+		for i, b := range batches {
+			conn.Write(framed(request(produceOf(-1, "t", b), 9, int32(i))))
 		}
 	}()
-	for i, n := range sizes {
+	for i, b := range batches {
 		r := receive(t, conn, kmsg.NewPtrProduceResponse(), 9, int32(i))
-		if got := r.Topics[0].Partitions[0]; got.ErrorCode != 0 || got.BaseOffset != int64(len(batch(n))) {
-			t.Errorf("batch of %d: %+v", n, got)
+		if got := r.Topics[0].Partitions[0]; got.ErrorCode != 0 || got.BaseOffset != int64(len(b)) {
+			t.Errorf("batch of %d bytes: %+v", len(b), got)
 		}
 	}
 	fetchFromAll(t, conn, content)
