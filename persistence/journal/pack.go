@@ -56,3 +56,5 @@ func unpack(block []byte) ([]byte, error) {
 	}
 	return s2.Decode(nil, block)
 }
+
+//lint:file-ignore SA1019 Only the encoder of S2 is deprecated, and its successor reads its blocks.

@@ -41,3 +41,5 @@ func TestAnOversizedBlockIsRefused(t *testing.T) {
 		t.Error("it was decompressed")
 	}
 }
+
+//lint:file-ignore SA1019 Only the encoder of S2 is deprecated, and its successor reads its blocks.
