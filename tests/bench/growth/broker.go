@@ -18,6 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sys/unix"
 )
 
 const topic = "growth"
@@ -96,15 +97,12 @@ func (b *bench) end() error {
 
 // cpu returns the CPU time that the broker has used since its start, in seconds.
 func (b *bench) cpu() float64 {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", b.broker.Process.Pid))
-	if err != nil {
+	var used unix.Timespec
+	clock := int32(^b.broker.Process.Pid<<3 | 2) // as clock_getcpuclockid makes it on Linux
+	if err := unix.ClockGettime(clock, &used); err != nil {
 		return 0
 	}
-	_, rest, _ := strings.Cut(string(text), ") ")
-	fields := strings.Fields(rest)
-	user, _ := strconv.ParseFloat(fields[11], 64)
-	system, _ := strconv.ParseFloat(fields[12], 64)
-	return (user + system) / 100 // clock ticks
+	return time.Duration(used.Nano()).Seconds()
 }
 
 // awaitIdle waits until the broker has used almost no CPU for a second.

@@ -1,6 +1,7 @@
 // Command growth measures costs of one broker that must not grow faster than its work. It measures
 // each cost at two sizes and prints both figures and their quotient. The larger size is ten times
-// the smaller one, so a quotient well above 10 is too much.
+// the smaller one, so a quotient well above 10 is too much. The cost "requests" divides by the
+// growth of the response, so its quotients should be near 1.
 //
 //	go run ./tests/bench/growth [-sizes 2000,20000] [-set name=value] [COST...]
 //
@@ -13,6 +14,7 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -23,28 +25,37 @@ import (
 	"strings"
 )
 
-// cost is a quantity that is measured at two sizes. The names of its figures end with the unit.
+// cost is a quantity that is measured at two sizes.
 type cost struct {
-	name    string
-	what    string
-	sizes   [2]int
-	measure func(b *bench, size int) ([]figure, error)
+	name  string
+	what  string
+	sizes [2]int
+	// compare measures the cost at both sizes and prints the result.
+	compare func(b *bench, sizes [2]int) error
 }
 
+// figure is one result of a measurement. Its name ends with the unit.
 type figure struct {
 	name  string
 	value float64
 }
 
 var costs = []cost{
-	{"stop", "a clean stop, with a new record in each of N partitions", [2]int{5000, 50_000}, measureStop},
-	{"rest", "N partitions become idle after a retention check", [2]int{2000, 20_000}, measureRest},
-	{"left", "memory that N consumers leave behind when they disconnect while polling", [2]int{500, 5000}, measureLeft},
-	{"wake", "one record for which N consumers wait", [2]int{500, 5000}, measureWake},
-	{"kill", "the first fetch after SIGKILL, with a new record in each of N partitions", [2]int{5000, 50_000}, measureKill},
-	{"metrics", "GET /metrics, with N partitions in use", [2]int{5000, 50_000}, measureMetrics},
-	{"buckets", "N key-value buckets that a NATS client creates one after the other", [2]int{200, 2000}, measureBuckets},
-	{"watchers", "N watchers of a key-value bucket, each for another key, and a put for each", [2]int{500, 5000}, measureWatchers},
+	{"stop", "a clean stop, with a new record in each of N partitions",
+		[2]int{5000, 50_000}, sideBySide(measureStop)},
+	{"rest", "N partitions become idle after a retention check", [2]int{2000, 20_000}, sideBySide(measureRest)},
+	{"left", "memory that N consumers leave behind when they disconnect while polling",
+		[2]int{500, 5000}, sideBySide(measureLeft)},
+	{"wake", "one record for which N consumers wait", [2]int{500, 5000}, sideBySide(measureWake)},
+	{"kill", "the first fetch after SIGKILL, with a new record in each of N partitions",
+		[2]int{5000, 50_000}, sideBySide(measureKill)},
+	{"metrics", "GET /metrics, with N partitions in use", [2]int{5000, 50_000}, sideBySide(measureMetrics)},
+	{"buckets", "N key-value buckets that a NATS client creates one after the other",
+		[2]int{200, 2000}, sideBySide(measureBuckets)},
+	{"watchers", "N watchers of a key-value bucket, each for another key, and a put for each",
+		[2]int{500, 5000}, sideBySide(measureWatchers)},
+	{"requests", "each Kafka and JetStream request, beside N topics, groups, ACLs and more",
+		[2]int{200, 2000}, compareRequests},
 }
 
 func main() {
@@ -105,7 +116,8 @@ func run(sizes string, sets settings, names []string) error {
 				return err
 			}
 		}
-		if err := c.run(&bench{binary: binary, folder: folder, sets: sets}); err != nil {
+		fmt.Printf("%s: %s\n", c.name, c.what)
+		if err := c.compare(&bench{binary: binary, folder: folder, sets: sets}, c.sizes); err != nil {
 			return fmt.Errorf("%s: %w", c.name, err)
 		}
 	}
@@ -124,23 +136,29 @@ func twoSizes(text string) (sizes [2]int, err error) {
 	return sizes, nil
 }
 
-// run measures a cost at both sizes and prints the figures side by side.
-func (c *cost) run(b *bench) error {
-	var found [2][]figure
-	for i, size := range c.sizes {
-		var err error
-		found[i], err = c.measure(b, size)
-		if endErr := b.end(); err == nil {
-			err = endErr
+// atBothSizes measures with a new broker for each size.
+func atBothSizes[T any](b *bench, sizes [2]int, measure func(*bench, int) (T, error)) (found [2]T, err error) {
+	for i, size := range sizes {
+		found[i], err = measure(b, size)
+		if err := errors.Join(err, b.end()); err != nil {
+			return found, err
 		}
+	}
+	return found, nil
+}
+
+// sideBySide returns a comparison that prints the figures of both sizes and their quotient.
+func sideBySide(measure func(b *bench, size int) ([]figure, error)) func(*bench, [2]int) error {
+	return func(b *bench, sizes [2]int) error {
+		found, err := atBothSizes(b, sizes, measure)
 		if err != nil {
 			return err
 		}
+		for i, small := range found[0] {
+			large := found[1][i]
+			fmt.Printf("  %-22s %6d: %10.2f   %6d: %10.2f   x%.1f\n",
+				small.name, sizes[0], small.value, sizes[1], large.value, large.value/max(small.value, 0.01))
+		}
+		return nil
 	}
-	fmt.Printf("%s: %s\n", c.name, c.what)
-	for i, small := range found[0] {
-		large := found[1][i]
-		fmt.Printf("  %-22s %6d: %10.2f   %6d: %10.2f   x%.1f\n", small.name, c.sizes[0], small.value, c.sizes[1], large.value, large.value/max(small.value, 0.01))
-	}
-	return nil
 }
