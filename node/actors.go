@@ -114,7 +114,7 @@ func Raise(s stage.Stage, p Parts) {
 		})
 	})
 	if l.Text("nats.listener") != "" {
-		s.Spawn(message.StreamsAt(n), jetstream.NewStreams)
+		s.Spawn(message.StreamsAt(n), jetstream.NewStreams(p.Usage.Streams))
 	}
 	if p.Parser != nil {
 		rules := subjects.Rules{Parser: p.Parser, BytesMax: l.Share(shares.Schemas, p.MemoryBytes)}
@@ -201,7 +201,7 @@ func (p *Parts) newStream(l setting.Layers) func(message.PartitionID) func() sta
 			SubjectBytes:        int(l.Number("nats.subjects.memory.bytes")),
 			SubjectsFollowLimit: l.FollowsLimit("nats.subjects.memory.bytes"),
 			Memory:              p.Usage.StreamIndexes, Unacked: p.Usage.NATSUnacked, Validator: p.Validator,
-			Traffic: p.Usage.Traffic, Authors: author.Checker{Policy: access.NewPolicy(l)}})
+			Traffic: p.Usage.Traffic, Totals: p.Usage.Streams, Authors: author.Checker{Policy: access.NewPolicy(l)}})
 	}
 }
 

@@ -40,7 +40,7 @@ func (n *Node) startStandby(s *clusterInfo) {
 	}
 	n.standby.server = server
 	n.registry().MustRegister(backlogCollector{n})
-	n.stage.Spawn(message.StreamsAt(n.config.ID), jetstream.NewStreams)
+	n.stage.Spawn(message.StreamsAt(n.config.ID), jetstream.NewStreams(n.usage.Streams))
 	n.standby.opening.Go(func() {
 		if err := server.Open(); err != nil {
 			n.log.Error(failure, "err", err)

@@ -11,20 +11,22 @@ import (
 	"github.com/troupe-broker/troupe/actors/jetstream/content"
 	"github.com/troupe-broker/troupe/actors/jetstream/publishing"
 	"github.com/troupe-broker/troupe/actors/message"
+	ledger "github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/stage"
 )
 
-// usage is what a stream that serves clients publishes. Clients ask for the totals whenever they
-// create a bucket, so this must be cheap for thousands of streams.
+// usage is what a stream that serves clients publishes.
 type usage struct {
-	inMemory  bool // as the client asked for it: the log is on disk
-	consumers int
-	bytes     uint64
+	ledger.StreamTotals
 	// Room is unlimited in a shared topic, whose producers no NATS client may stop.
 	content.Room
 }
 
 var _ message.StreamRoom = usage{}
+
+func streamID(id message.PartitionID) ledger.StreamID {
+	return ledger.StreamID{Topic: id.Topic, Index: id.Index}
+}
 
 // publishUsage shows how much the stream holds after this step.
 func (s *Stream) publishUsage(c stage.Context) {
@@ -32,13 +34,19 @@ func (s *Stream) publishUsage(c stage.Context) {
 		return
 	}
 	_, bytes := s.index.content.Totals()
-	now := usage{inMemory: s.replica.definition.Stream.Storage == server.MemoryStorage, consumers: len(s.consumers.byName), bytes: bytes}
+	now := usage{StreamTotals: ledger.StreamTotals{Streams: 1, Consumers: len(s.consumers.byName)}}
+	if s.replica.definition.Stream.Storage == server.MemoryStorage { // the log is on disk anyway
+		now.Memory = bytes
+	} else {
+		now.Store = bytes
+	}
 	if !s.replica.definition.Shared {
 		now.Room = s.index.content.Room()
 	}
 	if s.usage != now || !s.usageShown {
 		s.usage = now
 		s.usageShown = true
+		s.options.Totals.Set(streamID(s.replica.id), now.StreamTotals)
 		c.Publish(now)
 	}
 }
@@ -73,36 +81,21 @@ func (a *Streams) accountInfo(c stage.Context, m *message.NATSMessage, img *imag
 			add(t)
 		})
 	}
-	add(ownUsage(c, img))
+	add(a.ownUsage())
 }
 
 // answerUsage answers another node with the totals of the streams that this node leads.
-func answerUsage(c stage.Context) {
-	img := imageOf(c)
-	if img == nil {
+func (a *Streams) answerUsage(c stage.Context) {
+	if imageOf(c) == nil {
 		c.Answer(c.Caller(), &message.StreamResponse{Code: message.NotLeaderOrFollower})
 		return
 	}
-	c.Answer(c.Caller(), &message.StreamResponse{Data: encode(c, ownUsage(c, img))})
+	c.Answer(c.Caller(), &message.StreamResponse{Data: encode(c, a.ownUsage())})
 }
 
-func ownUsage(c stage.Context, img *image.Image) (t server.JetStreamTier) {
-	for topic := range img.Topics() {
-		for i := range topic.Partitions {
-			u, ok := c.Published(message.StreamAt(c.Self().Node, topic.PartitionID(int32(i)))).(usage)
-			if !ok {
-				continue
-			}
-			t.Streams++
-			t.Consumers += u.consumers
-			if u.inMemory {
-				t.Memory += u.bytes
-			} else {
-				t.Store += u.bytes
-			}
-		}
-	}
-	return t
+func (a *Streams) ownUsage() server.JetStreamTier {
+	t := a.totals.Totals()
+	return server.JetStreamTier{Streams: t.Streams, Consumers: t.Consumers, Memory: t.Memory, Store: t.Store}
 }
 
 // queueChanged reports to Streams how many bytes a stream of its node has queued.

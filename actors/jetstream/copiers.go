@@ -3,7 +3,6 @@ package jetstream
 import (
 	"iter"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -32,11 +31,8 @@ type copiedAs struct {
 // copiedBy returns the streams that copy this one, once for each source that names it.
 func (r *replica) copiedBy(c stage.Context, img *image.Image) iter.Seq2[*image.Topic, copiedAs] {
 	return func(yield func(*image.Topic, copiedAs) bool) {
-		find, named := finder(c), `"name":"`+r.name+`"`
-		for topic, configs := range img.Configured(message.ResourceTopic) {
-			if !strings.Contains(configs["nats.stream"], named) {
-				continue
-			}
+		find := finder(c)
+		for _, topic := range img.CopiesOf(image.TopicOfStream(r.name)) {
 			t := img.Topic(topic)
 			if t == nil || t.ID == r.id.Topic {
 				continue

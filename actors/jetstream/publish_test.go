@@ -41,7 +41,7 @@ func (c seeing) Send(_ message.Address, m any) { c.other.Handle(m) }
 func TestFullQueuesRefuse(t *testing.T) {
 	const size, fitting, own = 1 << 20, queuedMax >> 20, publishing.QueuedMin >> 20
 	m := message.NATSMessage{Subject: "s", Reply: "r", Data: make([]byte, size)}
-	streams := stagetest.New(message.StreamsAt(1), NewStreams(), nil, 1)
+	streams := stagetest.New(message.StreamsAt(1), NewStreams(nil)(), nil, 1)
 	flood := func(actor stage.Actor, want int) {
 		t.Helper()
 		s := actor.(*Stream)
@@ -67,7 +67,7 @@ func TestFullQueuesRefuse(t *testing.T) {
 func TestMessagesWithoutReplyGetTheReserve(t *testing.T) {
 	const size, limit = 1 << 20, queuedMax >> 20
 	m := message.NATSMessage{Subject: "s", Data: make([]byte, size)}
-	streams := stagetest.New(message.StreamsAt(1), NewStreams(), nil, 1)
+	streams := stagetest.New(message.StreamsAt(1), NewStreams(nil)(), nil, 1)
 	s := New(Options{})().(*Stream)
 	s.replica.definition.Stream.MaxMsgSize = -1
 	stagetest.New(message.StreamAt(1, s.replica.id), stage.ActorFunc(func(own stage.Context) {

@@ -47,13 +47,13 @@ func deliveringNode(c stage.Context, request string) message.NodeID {
 }
 
 // answerNode answers the Streams of another node.
-func answerNode(c stage.Context, m *message.StreamRequest) {
+func (a *Streams) answerNode(c stage.Context, m *message.StreamRequest) {
 	if to, ok := strings.CutPrefix(m.Subject, relaySubject); ok {
 		relay(c, to, m.Data)
 	} else if name, ok := strings.CutPrefix(m.Subject, reachSubject); ok {
 		answerReachable(c, name)
 	} else {
-		answerUsage(c)
+		a.answerUsage(c)
 	}
 }
 

@@ -35,6 +35,8 @@ type Options struct {
 	Memory, Unacked *shares.Pool
 	// Traffic counts the messages of each topic; nil: they are not counted.
 	Traffic *ledger.Traffic
+	// Totals adds up the node's streams; nil: they are not counted.
+	Totals *ledger.Streams
 	// Validator checks messages against schemas. Only topics that ask for that need it.
 	Validator *validation.Validator
 	// Authors decides whether the author of a schedule still has its rights.
@@ -129,6 +131,7 @@ func (s *Stream) connectParts() {
 		blockSize: s.options.IndexBlock, memory: s.carried.memory, unsure: index.SequenceSet{}}
 	s.reader = reader{replica: &s.replica, outbox: &s.outbox, remote: &s.remote, index: &s.index, agenda: &s.consumers.agenda}
 	s.carried.consumerMemory.releaseAll()
+	s.options.Totals.Set(streamID(s.replica.id), ledger.StreamTotals{})
 	s.consumers = consumers{replica: &s.replica, outbox: &s.outbox, saver: &s.saver, index: &s.index, reader: &s.reader,
 		byName: map[string]*consumer.Consumer{}, agenda: newAgenda(),
 		advisor: advisor{&s.replica, map[string]advised{}}, memory: s.carried.consumerMemory}

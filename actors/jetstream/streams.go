@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/jetstream/content"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	ledger "github.com/troupe-broker/troupe/actors/message/usage"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/subject"
 )
@@ -30,11 +32,15 @@ type Streams struct {
 	requests, failures uint64
 	// queues has the bytes that the node's streams have queued.
 	queues map[message.PartitionID]int
+	totals *ledger.Streams
 }
 
-// NewStreams returns the actor.
-func NewStreams() stage.Actor {
-	return &Streams{asked: openRequests{}, queues: map[message.PartitionID]int{}}
+// NewStreams returns the function by which a stage makes the actor. totals is Options.Totals of the
+// node's streams.
+func NewStreams(totals *ledger.Streams) func() stage.Actor {
+	return func() stage.Actor {
+		return &Streams{asked: openRequests{}, queues: map[message.PartitionID]int{}, totals: totals}
+	}
 }
 
 // apiSubjects are the requests that Streams takes. The others go to the stream's leader directly.
@@ -73,7 +79,7 @@ func (a *Streams) Receive(c stage.Context) {
 	case *newStream:
 		m.await(c)
 	case *message.StreamRequest:
-		answerNode(c, m)
+		a.answerNode(c, m)
 	case *stage.Stopping:
 	default:
 		a.asked.answered(c)
@@ -466,6 +472,7 @@ func (a *Streams) delete(c stage.Context, m *message.NATSMessage, tokens []strin
 			a.refuse(c, m, server.NewJSStreamDeleteError(problem))
 			return
 		}
+		a.totals.Set(streamID(t.PartitionID(0)), ledger.StreamTotals{}) // it may not have stopped yet
 		adviseStream(c, server.JSAdvisoryStreamDeletedPre, tokens[2], server.DeleteEvent)
 		a.respond(c, m, &server.JSApiStreamDeleteResponse{ApiResponse: server.ApiResponse{Type: server.JSApiStreamDeleteResponseType}, Success: true})
 	})
@@ -488,18 +495,14 @@ func checkOwnsTopic(img *image.Image, t *image.Topic) error {
 // streamNames returns the names of all streams that accept a subject; with an empty one, of all
 // streams.
 func streamNames(img *image.Image, filter string) (names []string) {
-	for t := range img.Topics() {
-		if !isStream(img, t) {
-			continue
-		}
-		matches := filter == ""
-		for _, s := range setting.Subjects(img.Config(message.ResourceTopic, t.Name)["nats.subjects"]) {
-			matches = matches || subject.Overlap(s, filter)
-		}
-		for i := range t.Partitions {
-			if matches {
-				names = append(names, config.StreamName(t.Name, int32(i), len(t.Partitions)))
-			}
+	topics := img.Streams()
+	if filter != "" {
+		topics = slices.Values(img.StreamsTaking(filter))
+	}
+	for topic := range topics {
+		t := img.Topic(topic)
+		for i := 0; t != nil && i < len(t.Partitions); i++ {
+			names = append(names, config.StreamName(topic, int32(i), len(t.Partitions)))
 		}
 	}
 	return names

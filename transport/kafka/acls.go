@@ -39,10 +39,8 @@ func onDescribeACLs(c stage.Context, r *Request, q *kmsg.DescribeACLsRequest) {
 		return
 	}
 	filter := message.ACLFilter{ResourceType: q.ResourceType, Pattern: q.ResourcePatternType, Name: q.ResourceName, Principal: q.Principal, Host: q.Host, Operation: q.Operation, Permission: q.PermissionType}
-	for a := range r.Image.ACLs() {
-		if filter.Matches(a) {
-			addDescribedACL(resp, a)
-		}
+	for _, a := range r.Image.MatchingACLs(&filter) {
+		addDescribedACL(resp, a)
 	}
 	r.Respond(c, resp)
 }

@@ -1,7 +1,9 @@
 package kafka
 
 import (
+	"cmp"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 
@@ -30,13 +32,34 @@ func onDescribeClientQuotas(c stage.Context, r *Request, q *kmsg.DescribeClientQ
 	resp.ErrorCode = int16(p.Code)
 	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{}
 	if p.Code == message.OK {
-		for found := range r.Image.Quotas() {
+		for found := range quotaCandidates(r.Image, q) {
 			if matchesQuotaFilter(found.Entity, q) {
 				resp.Entries = append(resp.Entries, describeQuota(found))
 			}
 		}
 	}
 	r.Respond(c, resp)
+}
+
+// quotaCandidates returns the quotas that a filter may select. A strict filter with a name or the
+// default in each part selects at most one.
+func quotaCandidates(img *image.Image, q *kmsg.DescribeClientQuotasRequest) iter.Seq[*image.ClientQuota] {
+	if !q.Strict {
+		return img.Quotas()
+	}
+	var entity message.QuotaEntity
+	for _, f := range q.Components {
+		if f.MatchType == matchAny {
+			return img.Quotas()
+		}
+		entity = append(entity, message.QuotaPart{Type: f.EntityType, Name: f.Match})
+	}
+	slices.SortFunc(entity, func(a, b message.QuotaPart) int { return cmp.Compare(a.Type, b.Type) })
+	return func(yield func(*image.ClientQuota) bool) {
+		if found := img.Quota(entity); found != nil {
+			yield(found)
+		}
+	}
 }
 
 func describeQuota(q *image.ClientQuota) kmsg.DescribeClientQuotasResponseEntry {

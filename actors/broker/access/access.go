@@ -148,7 +148,7 @@ func (p *Policy) DecideForAny(img *image.Image, c Client, op kmsg.ACLOperation, 
 	if d.Allowed || d.Reason == Blocked {
 		return d
 	}
-	for rule := range img.ACLs() {
+	for rule := range img.ACLsAbout(c.Principal) {
 		if rule.ResourceType == kind && rule.Permission == kmsg.ACLPermissionTypeAllow && c.matches(rule) && names(rule, op) && !deniedThroughout(img, c, op, rule) {
 			return Decision{Allowed: true, Reason: ByACL, ACL: rule}
 		}

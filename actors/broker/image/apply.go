@@ -33,7 +33,7 @@ type Draft struct {
 	touched map[message.TopicID]*Topic
 	copied  struct {
 		topics, brokers, configs, features, removed, acls, credentials, quotas, tokens, mirrors bool
-		blocks, blockTerms, people                                                              bool
+		blocks, blockTerms, people, streams, copies, queues, aclsByPrincipal, topicDenies       bool
 	}
 }
 
@@ -321,14 +321,11 @@ func (d *Draft) addRemovedTopic(id message.TopicID) {
 }
 
 func (d *Draft) setConfig(r *message.ConfigRecord) {
-	d.unshareConfigs()
-	key := configKey(r.Kind, r.Name)
-	o, _ := d.image.configs.Get(key)
-	o = o.With(r.Key, r.Value)
-	if len(o) == 0 {
-		d.image.configs.Delete(key)
-	} else {
-		d.image.configs.Set(key, o)
+	before, _ := d.image.configs.Get(configKey(r.Kind, r.Name))
+	d.setOverrides(r.Kind, r.Name, before.With(r.Key, r.Value))
+	if r.Kind == message.ResourceQueue {
+		unshare(&d.image.queues.pairs, &d.copied.queues)
+		d.image.queues.set(r.Key, r.Name, r.Value != nil)
 	}
 	switch t := d.image.Topic(r.Name); {
 	case r.Kind == message.ResourceBroker, r.Kind == message.ResourceBudget && r.Key == message.BudgetFullAt:
@@ -337,6 +334,21 @@ func (d *Draft) setConfig(r *message.ConfigRecord) {
 		d.change.Groups = true
 	case r.Kind == message.ResourceTopic && t != nil:
 		d.markTopicChanged(t.ID, nil)
+	}
+}
+
+// setOverrides replaces all overrides of a resource.
+func (d *Draft) setOverrides(kind message.ResourceKind, name string, o Overrides) {
+	unshare(&d.image.configs, &d.copied.configs)
+	key := configKey(kind, name)
+	if kind == message.ResourceTopic {
+		before, _ := d.image.configs.Get(key)
+		d.indexStream(name, before, o)
+	}
+	if len(o) == 0 {
+		d.image.configs.Delete(key)
+	} else {
+		d.image.configs.Set(key, o)
 	}
 }
 
@@ -436,8 +448,6 @@ func (d *Draft) unshareBrokers() {
 	d.change.Brokers = true
 	unshare(&d.image.brokers, &d.copied.brokers)
 }
-
-func (d *Draft) unshareConfigs() { unshare(&d.image.configs, &d.copied.configs) }
 
 // unshare copies a map before its first change in a draft. The copy costs nothing until nodes of
 // the tree change.

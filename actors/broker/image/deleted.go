@@ -199,7 +199,7 @@ func (d *Draft) renameTopic(r *message.TopicNameRecord) error {
 	t.deriveOtherID()
 	d.listTopic(t)
 	if len(own) > 0 {
-		d.image.configs.Set(configKey(message.ResourceTopic, t.Name), own)
+		d.setOverrides(message.ResourceTopic, t.Name, own)
 	}
 	d.image.renames++
 	return nil
@@ -237,8 +237,7 @@ func (d *Draft) unlistTopic(t *Topic) {
 	for _, former := range t.Deletions {
 		d.image.formerNames.Delete(t.Alias(former.Name))
 	}
-	d.unshareConfigs()
-	d.image.configs.Delete(configKey(message.ResourceTopic, t.Name))
+	d.setOverrides(message.ResourceTopic, t.Name, nil)
 	d.countPartitions(t, -len(t.Partitions))
 }
 

@@ -58,12 +58,16 @@ type Image struct {
 	// configs are by resource kind and name.
 	configs  sorted.Map[Overrides]
 	features sorted.Map[int16]
+	// streams and queues are derived from configs. queues relates topics to share groups.
+	streams streamIndex
+	queues  relation
 	// removed are the topics that were deleted last, in order.
 	removed sorted.Map[message.TopicID]
 	// removals is the number of the newest entry in removed.
 	removals int64
 	// acls are by aclKey.
-	acls sorted.Map[*message.ACL]
+	acls     sorted.Map[*message.ACL]
+	aclIndex aclIndex
 	// tokens are delegation tokens by their ids.
 	tokens sorted.Map[*message.DelegationToken]
 	// credentials are by scramKey.
@@ -177,6 +181,9 @@ func Empty() *Image {
 		brokers:        sorted.NewMap[*Broker](),
 		configs:        sorted.NewMap[Overrides](),
 		features:       sorted.NewMap[int16](),
+		streams:        streamIndex{topics: sorted.NewMap[bool](), copies: newRelation()},
+		queues:         newRelation(),
+		aclIndex:       aclIndex{sorted.NewMap[*message.ACL](), sorted.NewMap[*message.ACL]()},
 		removed:        sorted.NewMap[message.TopicID](),
 		acls:           sorted.NewMap[*message.ACL](),
 		tokens:         sorted.NewMap[*message.DelegationToken](),

@@ -8,14 +8,7 @@ import (
 )
 
 // QueuesOf returns the share groups for which a topic may have to keep records.
-func (i *Image) QueuesOf(topic string) (groups []string) {
-	for group, topics := range i.Configured(message.ResourceQueue) {
-		if _, reads := topics[topic]; reads {
-			groups = append(groups, group)
-		}
-	}
-	return groups
-}
+func (i *Image) QueuesOf(topic string) (groups []string) { return i.queues.of(topic) }
 
 // HasChosenQueue reports whether a group of a topic keeps records by its own settings, and not only
 // by the safeguards.

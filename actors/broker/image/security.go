@@ -167,6 +167,7 @@ func (i *Image) Quotas() iter.Seq[*ClientQuota] {
 
 func (d *Draft) setACL(r *message.ACLRecord) {
 	unshare(&d.image.acls, &d.copied.acls)
+	d.indexACL(r)
 	if r.Gone {
 		d.image.acls.Delete(aclKey(&r.ACL))
 		return

@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
@@ -40,12 +39,10 @@ func (t *task) historyOfCopies(topic string) (records []message.MetadataRecord) 
 	if !config.IsStream(own) {
 		return nil
 	}
-	contents, name := config.ContentsOf(t.image(), topic, own), config.StreamName(topic, 0, 1)
-	for stored := range t.image().StoredTopics() {
-		other, o := stored.Name, t.image().Config(message.ResourceTopic, stored.Name)
-		// Most definitions need not be decoded. JSON can spell a name with escapes.
-		mentions := strings.Contains(o["nats.stream"], `"`+name) || strings.Contains(o["nats.stream"], `\u`)
-		if other == topic || !mentions || !slices.Contains(config.NewHolder(o).Origins, topic) {
+	contents := config.ContentsOf(t.image(), topic, own)
+	for _, other := range t.image().CopiesOf(topic) {
+		o := t.image().Config(message.ResourceTopic, other)
+		if other == topic || !slices.Contains(config.NewHolder(o).Origins, topic) {
 			continue
 		}
 		if history := withHistory(o, contents)[setting.NATSHistory]; history != o[setting.NATSHistory] {

@@ -81,11 +81,9 @@ func (t *task) deleteACLs(m *message.DeleteACLs) *message.ACLsDeleted {
 			continue
 		}
 		var records []message.MetadataRecord
-		for a := range t.image().ACLs() {
-			if f.Matches(a) {
-				result.ACLs = append(result.ACLs, *a)
-				records = append(records, &message.ACLRecord{ACL: *a, Gone: true})
-			}
+		for _, a := range t.image().MatchingACLs(f) {
+			result.ACLs = append(result.ACLs, *a)
+			records = append(records, &message.ACLRecord{ACL: *a, Gone: true})
 		}
 		t.apply(records...)
 	}

@@ -132,9 +132,10 @@ func (t *task) checkStreamGrowth(topic *image.Topic) message.Problem {
 		return message.Problem{}
 	}
 	origin := setting.StreamOrigin{Name: config.StreamName(topic.Name, 0, 1)}
-	for other, configs := range t.image().Configured(message.ResourceTopic) {
-		c := setting.ParseStream(configs["nats.stream"]).Config
-		if c.Mirror != nil && *c.Mirror == origin || slices.Contains(c.Sources, origin) {
+	for _, other := range t.image().CopiesOf(topic.Name) {
+		c := setting.ParseStream(t.image().Config(message.ResourceTopic, other)["nats.stream"]).Config
+		copies := (c.Mirror != nil && *c.Mirror == origin) || slices.Contains(c.Sources, origin)
+		if copies && t.image().Topic(other) != nil {
 			return refuse(message.InvalidPartitions,
 				"The stream %s copies the topic %s, and would miss the messages of further partitions: remove that mirror or source first.",
 				other, topic.Name)

@@ -35,7 +35,7 @@ func Encode(img *image.Image, who access.Client) string {
 // principal alone, unless groups, the address or an earlier deletion of the name matter.
 func Required(policy *access.Policy, img *image.Image, who access.Client) string {
 	isPlain := !policy.NeedsGroups(img, who.Groups) && !isDeleted(img, who.Principal)
-	for rule := range img.ACLs() {
+	for rule := range img.ACLsAbout(who.Principal) {
 		isPlain = isPlain && (rule.Host == "*" || (rule.Principal != who.Principal && rule.Principal != "User:*"))
 	}
 	if isPlain {

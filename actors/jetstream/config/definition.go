@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/persistence/subject"
 )
@@ -42,7 +43,7 @@ type Definition struct {
 
 // IsStream reports by a topic's settings whether NATS clients see the topic.
 func IsStream(settings map[string]string) bool {
-	return settings["nats.stream"] != "" || settings["nats.subjects"] != ""
+	return image.Overrides(settings).IsStream()
 }
 
 // StreamName returns the name of the stream that shows a partition. A topic with several partitions
@@ -57,11 +58,11 @@ func StreamName(topic string, partition int32, partitions int) string {
 
 // TopicOf returns the topic and the partition of a stream's name.
 func TopicOf(stream string) (topic string, partition int32) {
-	name, index, several := strings.Cut(stream, ":")
+	_, index, several := strings.Cut(stream, ":")
 	if n, err := strconv.ParseInt(index, 10, 32); several && err == nil {
 		partition = int32(n)
 	}
-	return strings.ReplaceAll(name, "%2E", "."), partition
+	return image.TopicOfStream(stream), partition
 }
 
 // FromTopic returns the definition of a topic's stream. In a topic that was made by a Kafka client,

@@ -70,9 +70,8 @@ func DeniedSubjectOf(img *image.Image, who Reader, topic string) *message.ACL {
 		return nil
 	}
 	var subjects []string // nil until a rule needs them
-	for rule := range img.ACLs() {
-		isDeny := rule.ResourceType == kmsg.ACLResourceTypeTopic && rule.Permission == kmsg.ACLPermissionTypeDeny
-		if !isDeny || !who.Concerns(rule, kmsg.ACLOperationRead) || !NamesSubjects(rule) {
+	for rule := range img.TopicDenies() {
+		if !who.Concerns(rule, kmsg.ACLOperationRead) || !NamesSubjects(rule) {
 			continue
 		}
 		if subjects == nil {

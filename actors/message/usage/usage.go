@@ -31,6 +31,7 @@ type Node struct {
 	// Traffic has no limit in bytes: it only counts.
 	Traffic    *Traffic
 	ClosedLogs *ClosedLogs
+	Streams    *Streams
 }
 
 // New returns empty ledgers for a node with a memory limit; zero stands for 1 GiB.
@@ -45,6 +46,7 @@ func New(l setting.Layers, memoryBytes int64) *Node {
 		NATSUnacked:      shares.NewPool(shares.NATSUnacked, shares.NATSUnacked.Of(memory)),
 		Traffic:          NewTraffic(int(l.Number("http.usage.metrics.max"))),
 		ClosedLogs:       &ClosedLogs{},
+		Streams:          &Streams{},
 	}
 }
 

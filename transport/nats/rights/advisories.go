@@ -62,7 +62,7 @@ func (c *client) readAll() verdict {
 	if !v.Allowed {
 		v.Name = "*"
 	}
-	for _, s := range c.rules.streams {
+	for s := range inOrder(c.rules.streams) {
 		if v.Allowed {
 			v = c.messages(read, s.topic)
 		}

@@ -45,9 +45,8 @@ func (c *client) avoidsDeniedTopics(op kmsg.ACLOperation, filter string) verdict
 	if exact {
 		return c.deniesNamed(op, filter)
 	}
-	for rule := range c.rules.image.ACLs() {
-		if rule.ResourceType == kmsg.ACLResourceTypeTopic && rule.Permission == kmsg.ACLPermissionTypeDeny &&
-			c.who.Concerns(rule, op) && coversToken(rule, begin) {
+	for rule := range c.rules.image.TopicDenies() {
+		if c.who.Concerns(rule, op) && coversToken(rule, begin) {
 			return verdict{Action: onTopic(op, rule.Name), Decision: access.Decision{Reason: access.ByACL, ACL: rule}}
 		}
 	}

@@ -21,7 +21,7 @@ func (c *client) republish(filter string) verdict {
 		return forbidden(write, filter)
 	}
 	v, covered := c.avoids(write, c.rules.denials, filter), false
-	for _, s := range c.rules.streams {
+	for _, s := range c.rules.taking(filter) {
 		for _, taken := range s.subjects {
 			if subject.Overlap(filter, taken) {
 				v = firstRefusal(v, c.topic(write, s.topic))
@@ -63,8 +63,10 @@ func (r *Rules) newRepublisher(topic string, p *plan) *stream {
 		if len(now.subjects) > 0 && subject.MatchesAny(filter, now.subjects) {
 			continue
 		}
-		if i := slices.IndexFunc(r.streams, func(s *stream) bool { return overlapsClaim(filter, s.republished) }); i >= 0 {
-			return r.streams[i]
+		for s := range inOrder(r.republishers) {
+			if overlapsClaim(filter, s.republished) {
+				return s
+			}
 		}
 	}
 	return nil

@@ -126,9 +126,26 @@ func (c *client) request(s string) verdict {
 	return v
 }
 
+// describesAll reports whether a rule for all topics lets the client describe any of them.
+func (c *client) describesAll() bool {
+	v := c.decide(onTopic(kmsg.ACLOperationDescribe, "*"))
+	if !v.Allowed || v.ACL == nil || v.ACL.Pattern != kmsg.ACLResourcePatternTypeLiteral {
+		return false
+	}
+	for rule := range c.rules.image.TopicDenies() {
+		if c.who.Concerns(rule, kmsg.ACLOperationDescribe) {
+			return false
+		}
+	}
+	return true
+}
+
 // list decides on a list of all streams.
 func (c *client) list() verdict {
-	for _, s := range c.rules.streams {
+	if c.describesAll() {
+		return allowed
+	}
+	for s := range inOrder(c.rules.streams) {
 		if v := c.decide(onTopic(kmsg.ACLOperationDescribe, s.topic)); !v.Allowed {
 			return v
 		}

@@ -318,7 +318,7 @@ func (c *client) join(filter, queue string) verdict {
 	if subject.Matches(inboxPrefix+"*", filter) || queue == apiQueue && subject.Overlap(filter, apiPrefix+">") {
 		return forbidden(read, filter)
 	}
-	for _, s := range c.rules.streams {
+	for _, s := range c.rules.taking(filter) {
 		if v := c.topic(read, s.topic); !v.Allowed && overlapsClaim(filter, s.stored) {
 			return v
 		}
@@ -336,7 +336,7 @@ func (c *client) join(filter, queue string) verdict {
 
 // capture decides on taking all messages of a filter, apart from those that streams store.
 func (c *client) capture(filter string) verdict {
-	for _, s := range c.rules.streams {
+	for s := range inOrder(c.rules.republishers) {
 		if !overlapsClaim(filter, s.republished) {
 			continue
 		}

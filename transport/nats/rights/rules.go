@@ -3,6 +3,7 @@ package rights
 import (
 	"cmp"
 	"encoding/json"
+	"iter"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/jetstream/config"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
+	"github.com/troupe-broker/troupe/internal/sorted"
 	"github.com/troupe-broker/troupe/persistence/subject"
 )
 
@@ -23,13 +25,11 @@ type Rules struct {
 	policy         *access.Policy
 	privateInboxes bool
 	image          *image.Image
-	// streams are in the order of their topics' names.
-	streams []*stream
+	// streams are by the names of their topics. republishers are the ones that republish.
+	streams, republishers sorted.Map[*stream]
 	// stored finds the streams that store a subject, and republished those that publish their
 	// messages there.
-	stored, republished subject.Routes[*claim]
-	// copiers has the mirrors of each topic, and the streams that have it as a source.
-	copiers map[string][]string
+	stored, republished image.Filters[*claim]
 	// denials are the rules that deny subjects by name, for whichever principal. denied finds them.
 	denials []*denial
 	denied  subject.Routes[*denial]
@@ -37,9 +37,8 @@ type Rules struct {
 
 // stream is a topic that NATS clients see.
 type stream struct {
-	topic string
-	// settings are the values of streamSettings.
-	settings            [len(streamSettings)]string
+	topic               string
+	settings            streamSettings
 	stored, republished []*claim
 	// subjects are those of stored. During a restore, they are those that it takes afterwards.
 	subjects []string
@@ -52,8 +51,17 @@ type stream struct {
 	removesConsumed bool
 }
 
-// streamSettings are the topic settings that a stream is made from.
-var streamSettings = [...]string{"nats.stream", "nats.subjects", "nats.prefix", setting.NATSHistory}
+// streamSettings has the values of image.StreamSettings. They are empty without a stream.
+type streamSettings [len(image.StreamSettings)]string
+
+func settingsOf(own image.Overrides) (values streamSettings) {
+	if own.IsStream() {
+		for i, name := range image.StreamSettings {
+			values[i] = own[name]
+		}
+	}
+	return values
+}
 
 // claim is a filter whose messages are records of a topic.
 type claim struct{ filter, topic string }
@@ -61,66 +69,90 @@ type claim struct{ filter, topic string }
 // NewRules returns the rules of a node without metadata. With private inboxes, a client that may
 // not read all topics receives responses only on subjects with its name.
 func NewRules(policy *access.Policy, privateInboxes bool) *Rules {
-	return &Rules{policy: policy, privateInboxes: privateInboxes, image: image.Empty()}
+	return &Rules{policy: policy, privateInboxes: privateInboxes, image: image.Empty(),
+		streams: sorted.NewMap[*stream](), republishers: sorted.NewMap[*stream]()}
 }
 
-// For returns the rules of another image. They are r itself if no rule and no stream differs.
+// For returns the rules of another image. They are r itself if no rule and no stream differs, and
+// else share the unchanged streams with r. Calls on the same rules must not overlap.
 func (r *Rules) For(img *image.Image) *Rules {
-	streams := r.streamsOf(img)
-	if img.ACLVersion() == r.image.ACLVersion() && slices.Equal(streams, r.streams) {
+	changed := slices.DeleteFunc(img.StreamsChangedSince(r.image), func(topic string) bool {
+		return cmp.Or(r.stream(topic), &stream{}).settings == settingsOf(img.Config(message.ResourceTopic, topic))
+	})
+	hasSameACLs := img.ACLVersion() == r.image.ACLVersion()
+	if hasSameACLs && len(changed) == 0 {
 		return r
 	}
-	next := &Rules{policy: r.policy, privateInboxes: r.privateInboxes, image: img, streams: streams, copiers: map[string][]string{}}
-	for _, s := range streams {
-		for _, from := range s.holder.Origins {
-			next.copiers[from] = append(next.copiers[from], s.topic)
-		}
-		for _, c := range s.stored {
-			next.stored.Add(c.filter, c)
-		}
-		for _, c := range s.republished {
-			next.republished.Add(c.filter, c)
+	next := *r
+	next.image = img
+	next.streams = r.streams.Copy()
+	next.republishers = r.republishers.Copy()
+	for _, topic := range changed {
+		next.removeStream(topic)
+		if own := img.Config(message.ResourceTopic, topic); own.IsStream() {
+			next.addStream(newStream(topic, own))
 		}
 	}
-	for rule := range img.ACLs() {
-		if rule.ResourceType != kmsg.ACLResourceTypeTopic || rule.Permission != kmsg.ACLPermissionTypeDeny {
-			continue
-		}
-		if d := config.NewDenial(rule); d != nil {
-			next.denials = append(next.denials, d)
-			next.denied.Add(d.Filter, d)
-		}
+	if !hasSameACLs {
+		next.readDenials()
 	}
-	return next
+	return &next
 }
 
-// streamsOf returns the streams of an image. Those that have not changed are the same as in r.
-func (r *Rules) streamsOf(img *image.Image) (all []*stream) {
-	known := r.streams
-	for topic, own := range img.Configured(message.ResourceTopic) {
-		if !config.IsStream(own) {
-			continue
+func (r *Rules) addStream(s *stream) {
+	r.streams.Set(s.topic, s)
+	for _, c := range s.stored {
+		r.stored = r.stored.With(c.filter, c)
+	}
+	for _, c := range s.republished {
+		r.republishers.Set(s.topic, s)
+		r.republished = r.republished.With(c.filter, c)
+	}
+}
+
+func (r *Rules) removeStream(topic string) {
+	s, found := r.streams.Delete(topic)
+	if !found {
+		return
+	}
+	r.republishers.Delete(topic)
+	for _, c := range s.stored {
+		r.stored = r.stored.Without(c.filter, c)
+	}
+	for _, c := range s.republished {
+		r.republished = r.republished.Without(c.filter, c)
+	}
+}
+
+func (r *Rules) readDenials() {
+	r.denials = nil
+	r.denied = subject.Routes[*denial]{}
+	for rule := range r.image.TopicDenies() {
+		if d := config.NewDenial(rule); d != nil {
+			r.denials = append(r.denials, d)
+			r.denied.Add(d.Filter, d)
 		}
-		for len(known) > 0 && known[0].topic < topic {
-			known = known[1:]
-		}
-		var settings [len(streamSettings)]string
-		for i, name := range streamSettings {
-			settings[i] = own[name]
-		}
-		if len(known) > 0 && known[0].topic == topic && known[0].settings == settings {
-			all = append(all, known[0])
-			continue
-		}
-		s := newStream(topic, own)
-		s.settings = settings
-		all = append(all, s)
+	}
+}
+
+// inOrder returns streams in the order of their topics' names.
+func inOrder(streams sorted.Map[*stream]) iter.Seq[*stream] {
+	return func(yield func(*stream) bool) {
+		streams.Ascend("", func(_ string, s *stream) bool { return yield(s) })
+	}
+}
+
+// taking returns the streams with subjects that overlap with a filter, now or after a restore.
+func (r *Rules) taking(filter string) (all []*stream) {
+	for _, topic := range r.image.StreamsTaking(filter) {
+		all = append(all, r.stream(topic))
 	}
 	return all
 }
 
 func newStream(topic string, own image.Overrides) *stream {
-	s := &stream{topic: topic, subjects: setting.Subjects(own["nats.subjects"]), holder: config.NewHolder(own)}
+	s := &stream{topic: topic, settings: settingsOf(own), subjects: setting.Subjects(own["nats.subjects"]),
+		holder: config.NewHolder(own)}
 	definition := own["nats.stream"]
 	d := config.FromTopic(topic, &setting.Topic{NATSStream: definition, NATSSubjects: own["nats.subjects"]}, 1)
 	s.removesConsumed = d.Stream.Retention != server.LimitsPolicy
@@ -163,12 +195,16 @@ func (s *stream) storedAs(published string) string {
 func (r *Rules) reachedFrom(topic string) []string {
 	topics, passed := []string{topic}, []string{topic}
 	for i := 0; i < len(passed); i++ {
-		passed = appendNew(passed, r.copiers[passed[i]]...)
+		for _, copier := range r.image.CopiesOf(passed[i]) {
+			if r.stream(copier) != nil {
+				passed = appendNew(passed, copier)
+			}
+		}
 		from := r.stream(passed[i])
 		if from == nil || from.republished == nil {
 			continue
 		}
-		for _, to := range r.streams {
+		for _, to := range r.taking(from.republished[0].filter) {
 			if overlapsClaim(from.republished[0].filter, to.stored) {
 				topics = appendNew(topics, to.topic)
 				passed = appendNew(passed, to.topic)
@@ -189,11 +225,8 @@ func appendNew(all []string, more ...string) []string {
 
 // stream returns that of a topic; nil if it has none.
 func (r *Rules) stream(topic string) *stream {
-	i, found := slices.BinarySearchFunc(r.streams, topic, func(s *stream, topic string) int { return cmp.Compare(s.topic, topic) })
-	if !found {
-		return nil
-	}
-	return r.streams[i]
+	s, _ := r.streams.Get(topic)
+	return s
 }
 
 // removesConsumed reports whether a stream has interest or work-queue retention.

@@ -79,9 +79,9 @@ func (s *Session) SetRules(r *Rules) {
 // exposes reports whether a stream that the client may not read loses subjects in the next rules,
 // and the client is subscribed to them.
 func (s *Session) exposes(next *Rules) bool {
-	for _, old := range s.client.rules.streams {
-		now := next.stream(old.topic)
-		if now == old || s.client.messages(read, old.topic).Allowed {
+	for _, topic := range next.image.StreamsChangedSince(s.client.rules.image) {
+		old, now := s.client.rules.stream(topic), next.stream(topic)
+		if old == nil || now == old || s.client.messages(read, old.topic).Allowed {
 			continue
 		}
 		gone := slices.Concat(old.stored, old.republished)
