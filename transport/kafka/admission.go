@@ -46,23 +46,23 @@ func (n *frameCounts) decisive(mode readMode) uint64 {
 	return math.MaxUint64
 }
 
-// readPermit is the actor's decision. It does not change during a run of Produce requests without a
+// ReadPermit is the actor's decision. It does not change during a run of Produce requests without a
 // quota, so that run takes no lock for it.
-type readPermit struct {
+type ReadPermit struct {
 	mode readMode
 	// seen is the actor's frameCounts.decisive.
 	seen uint64
 }
 
 // allows reports whether a socket that has read these requests may read a large one.
-func (p readPermit) allows(read *frameCounts) bool {
+func (p ReadPermit) allows(read *frameCounts) bool {
 	return p.mode != readNothing && p.seen >= read.decisive(p.mode)
 }
 
 // reading is what a connection actor knows of its socket's input.
 type reading struct {
 	received frameCounts
-	permit   readPermit
+	permit   ReadPermit
 	// memoryWaits counts the reservations that wait in the queue of a share.
 	memoryWaits int
 }
@@ -80,7 +80,7 @@ func (k *connection) readMode() readMode {
 		return readNothing
 	case hasQueue && (hasQuota || k.producesUnsent == 0):
 		return readNothing
-	case hasQuota:
+	case hasQuota, k.reading.received.all == 0: // only a request shows whether there is a quota
 		return readStepwise
 	}
 	return readAhead
@@ -88,20 +88,19 @@ func (k *connection) readMode() readMode {
 
 // updatePermit follows every message of the actor.
 func (k *connection) updatePermit() {
-	s, isSocket := k.clientConn.(*socket)
-	if !isSocket || k.closed {
+	if k.opts.SetPermit == nil || k.closed {
 		return
 	}
 	mode := k.readMode()
-	if next := (readPermit{mode, k.reading.received.decisive(mode)}); next != k.reading.permit {
+	if next := (ReadPermit{mode, k.reading.received.decisive(mode)}); next != k.reading.permit {
 		k.reading.permit = next
-		s.setPermit(next)
+		k.opts.SetPermit(next)
 	}
 }
 
-func (s *socket) setPermit(p readPermit) {
+func (s *socket) setPermit(p ReadPermit) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.permit = p
+	s.window.SetPermit(p)
 	s.change.Signal()
 }

@@ -49,6 +49,26 @@ func TestRequestsThatCannotStartStayInTheirSocket(t *testing.T) {
 	}
 }
 
+func TestAParkedFetchReturnsItsFrame(t *testing.T) {
+	h := newHarness(t, cluster(map[string]int{"t": 1}))
+	h.views[address("t", 0)] = newLog()
+	q := fetchOf(60_000, 1, "t", 0)
+	q.UnknownTags.Set(99, make([]byte, headBytes))
+	frame, isReturned := request(q, 12, 1), false
+	h.tell(&Frame{Bytes: frame, Done: func(bool) {
+		isReturned = true
+		clear(frame)
+	}})
+	h.silent()
+	if !isReturned {
+		t.Error("the fetch holds its frame while it waits")
+	}
+	h.sleep(time.Minute)
+	if r := read(h, kmsg.NewPtrFetchResponse(), 12, 1); len(r.Topics) != 1 || r.Topics[0].Topic != "t" {
+		t.Errorf("the response has %+v", r.Topics)
+	}
+}
+
 func TestALongPauseForAQuotaEndsAsIdle(t *testing.T) {
 	l, _ := open(t, Limits{Idle: 100 * time.Millisecond}, func(h *harness) {
 		h.views[message.BrokerAt(me)] = with(h.image(), quotaOf("user=*", "producer_byte_rate", 10))
@@ -67,6 +87,7 @@ func TestAConnectionReadsOnWhenItsNextRequestCanStart(t *testing.T) {
 			t.Errorf("%s: mode %d, want %d", when, got, want)
 		}
 	}
+	expect("before the first request", readStepwise)
 	h.ask(produceOf(-1, "t", batch(1)), 9, 1)
 	expect("beside an append", readAhead)
 	h.ask(kmsg.NewPtrApiVersionsRequest(), 0, 2)

@@ -34,6 +34,15 @@ func NewMemory(bytes, remoteBytes int64) *Memory {
 	return m
 }
 
+// NewScaledMemory is NewMemory for the simulator. Its shares may be smaller than a node's, and do
+// not depend on how much memory the process uses.
+func NewScaledMemory(requestBytes, descriptionBytes int64) *Memory {
+	m := NewMemory(requestBytes, 0)
+	m.requests.isTight = func() bool { return false }
+	m.descriptions.Resize(descriptionBytes)
+	return m
+}
+
 // limitFor returns the memory limit of which requests get so many bytes.
 func limitFor(requestBytes int64) int64 { return min(requestBytes, 1<<50) * shares.Requests.Divisor }
 

@@ -36,6 +36,8 @@ type connection struct {
 	joined  joinedResponses
 	early   earlyBatches
 	reading reading
+	// lastCounted is the last response that counts in Memory.descriptions.
+	lastCounted countedResponse
 	// started is how many requests at the front of the queue have started.
 	started int
 	// producesInFlight counts started Produce requests without a response.

@@ -7,7 +7,8 @@
 // The connection actor does not depend on its transport: it receives a *Frame and writes to a
 // ClientConn. The Listener gives it TCP sockets, the simulator models of them (NewConnection). The
 // one exception is joined.go: only a socket gets several responses in one write, so the simulator
-// never runs that.
+// never runs that. Socket and model both leave their decisions about memory to Window, Arrival and
+// ReaderWatch.
 //
 // How to add an API: write a file with its name and a row of type api in it, and add the row to the
 // list in table.go. A row has the served versions, the schema of a request's body (schema.go) and

@@ -131,6 +131,10 @@ func (f *fetch) respondOrPark(c stage.Context) {
 		f.pause(c)
 		return
 	}
+	// The client chooses max_wait, so a parked fetch must not hold memory that requests wait for.
+	if !f.isUnkept && len(f.r.Body) > headBytes {
+		f.r.releaseFrame()
+	}
 	for _, p := range f.examined {
 		f.watchLog(c, p)
 	}

@@ -27,7 +27,7 @@ func (f *fetch) respond(c stage.Context) {
 	if m := f.r.conn.opts.Memory; m != nil && f.convertedBytes > 0 {
 		w.reservation.budget = m.batches
 		w.reservation.add(f.convertedBytes)
-		w.holdsUpOthers = true
+		w.finished = make(chan struct{})
 	}
 	f.endResponse(c, w, named)
 }

@@ -113,7 +113,7 @@ func (w *wire) Remote() string         { return "198.51.100.7:40000" }
 func newHarness(t testing.TB, img *image.Image, change ...func(*Options)) *harness {
 	h := &harness{t: t, now: noon, wire: &wire{}, views: map[message.Address]any{}}
 	opts := Options{Node: me, Sessions: NewSessions(10)}
-	opts.notify = func(msg any) { h.inbox = append(h.inbox, delivery{what: msg}) }
+	opts.Notify = func(msg any) { h.inbox = append(h.inbox, delivery{what: msg}) }
 	for _, f := range change {
 		f(&opts)
 	}

@@ -25,8 +25,7 @@ type input struct {
 	// awaitsLogin is set if the deadline is that of the login.
 	awaitsLogin bool
 
-	claim        claim // of the frame that is being read
-	largestBytes int   // size of the largest frame that has arrived whole
+	arrival *Arrival
 }
 
 // readAheadBytes is how much is read ahead, in bytes: many small requests at a time.

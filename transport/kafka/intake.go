@@ -76,19 +76,8 @@ func (t *intake) takeSpare(c *claim, bytes int) bool {
 	return true
 }
 
-// take waits until a request may hold so many bytes in all. It returns false once ended is closed.
-func (t *intake) take(c *claim, bytes int, ended <-chan struct{}) bool {
-	if t.takeOrQueue(c, int64(bytes)) {
-		return true
-	}
-	select {
-	case <-c.granted:
-		return true
-	case <-ended:
-		return false
-	}
-}
-
+// takeOrQueue reports whether a request may hold so many bytes in all. If not, it may once the
+// claim's granted is closed.
 func (t *intake) takeOrQueue(c *claim, bytes int64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

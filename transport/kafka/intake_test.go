@@ -28,8 +28,8 @@ func TestTheIntakeIsBoundedAndNeverStuck(t *testing.T) {
 				size, room := 1+r.IntN(1+r.IntN(largest)), 0
 				for room < size && r.IntN(20) > 0 {
 					next := min(size, 50+2*room)
-					if room > 0 || !intake.takeSpare(c, next) {
-						intake.take(c, next, nil)
+					if (room > 0 || !intake.takeSpare(c, next)) && !intake.takeOrQueue(c, int64(next)) {
+						<-c.granted
 					}
 					if now := held.Add(int64(next - room)); now > limit+largest {
 						t.Errorf("%d bytes are held", now)
@@ -70,14 +70,14 @@ func largeProduce(records int) []byte {
 func awaitIntake(t *testing.T, l *Listener, what string, is func(i *intake) bool) {
 	t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) {
-		l.intake.mu.Lock()
-		done := is(l.intake)
-		l.intake.mu.Unlock()
+		l.opts.Memory.requests.mu.Lock()
+		done := is(l.opts.Memory.requests)
+		l.opts.Memory.requests.mu.Unlock()
 		if done {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("never: %s: %+v", what, l.intake.use())
+			t.Fatalf("never: %s: %+v", what, l.opts.Memory.requests.use())
 		}
 	}
 }
@@ -94,7 +94,7 @@ func TestRequestsWaitInTheirSocketsAndSmallOnesPass(t *testing.T) {
 	conn := dial(t, l)
 	conn.Write(framed(request(kmsg.NewPtrApiVersionsRequest(), 0, 1)))
 	receive(t, conn, kmsg.NewPtrApiVersionsResponse(), 0, 1)
-	if u := l.intake.use(); u.Bytes != 4*size || u.Waits < 6 || u.Holders[0].Name != "127.0.0.1" {
+	if u := l.opts.Memory.requests.use(); u.Bytes != 4*size || u.Waits < 6 || u.Holders[0].Name != "127.0.0.1" {
 		t.Errorf("it reports %+v", u)
 	}
 }

@@ -71,7 +71,6 @@ type Listener struct {
 	opts   Options
 	limits Limits
 	inner  net.Listener
-	intake *intake
 	// peerPorts is used only while the node has no lease.
 	peerPorts peerPorts
 	// loginMemory bounds the large requests of clients that have not authenticated.
@@ -102,8 +101,8 @@ func Listen(address string, st stage.Stage, opts Options, limits Limits) (*Liste
 	}
 	opts.nonce = rand.Text
 	l := &Listener{stage: st, opts: opts.withDefaults(), limits: limits, inner: listen,
-		intake: opts.Memory.requests, loginMemory: shares.NewBudget(loginMemoryBytes),
-		sockets: map[*socket]struct{}{}, lastNumber: uint64(opts.Index) << 48}
+		loginMemory: shares.NewBudget(loginMemoryBytes),
+		sockets:     map[*socket]struct{}{}, lastNumber: uint64(opts.Index) << 48}
 	l.capacity.L = &l.mu
 	l.running.Go(l.accept)
 	return l, nil

@@ -68,8 +68,11 @@ type Options struct {
 	// PlainUsers are the ConfiguredUsers of PLAIN.
 	PlainUsers []string
 
-	// notify sends the actor a message from any goroutine. It is needed with Memory.
-	notify func(msg any)
+	// Notify sends the actor a message from any goroutine. It is needed with Memory. The listener
+	// sets it for each connection, and SetPermit too.
+	Notify func(msg any)
+	// SetPermit passes the actor's decision to the connection's Window. nil: there is no Window.
+	SetPermit func(ReadPermit)
 
 	principal string         // that of the client's certificate; empty: it has none
 	direct    *Direct        // nil: the listener has accepted the client

@@ -53,14 +53,13 @@ func (s *socket) Respond(a *Response) {
 		a.Finish()
 		return
 	}
-	s.unwritten++
+	s.window.AddUnwritten(1)
 	o.queue = append(o.queue, a)
 	if !o.writing && len(o.queue) == 1 && o.writeInline(a) {
 		return
 	}
-	if a.holdsUpOthers {
-		a.finished = make(chan struct{})
-		go o.watchReader(a.reservation, a.finished)
+	if watch := a.WatchReader(o.writes.Load()); watch != nil {
+		go o.watchReader(watch)
 	}
 	if !o.writing {
 		o.writing = true
@@ -75,7 +74,7 @@ func (o *output) writeInline(a *Response) bool {
 	}
 	o.queue = o.queue[:0]
 	o.sent = 0
-	o.unwritten--
+	o.window.AddUnwritten(-1)
 	a.Finish()
 	return true
 }
@@ -133,7 +132,7 @@ func (o *output) nextBatch(written []*Response) []*Response {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.unwritten -= len(written)
+	o.window.AddUnwritten(-len(written))
 	if len(written) > 0 {
 		o.change.Signal()
 	}
@@ -161,7 +160,7 @@ func (o *output) fail(batch []*Response, err error) {
 	o.queue = nil
 	o.failed = true
 	o.writing = false
-	o.unwritten = 0
+	o.window.unwritten = 0
 	o.mu.Unlock()
 	for _, a := range append(batch, rest...) {
 		a.Finish()

@@ -27,7 +27,7 @@ func (h *reservation) tryAcquire(b *shares.Budget, bytes int64) bool {
 // await fills an empty reservation when its turn has come, and calls then on the actor. The
 // connection reads no large request meanwhile. Only its end may release the reservation before.
 func (h *reservation) await(k *connection, b *shares.Budget, bytes int64, then func(stage.Context)) {
-	notify := k.opts.notify
+	notify := k.opts.Notify
 	granted := &delayedCall{func(c stage.Context) {
 		k.reading.memoryWaits--
 		*h = reservation{budget: b, bytes: bytes}

@@ -32,6 +32,25 @@ const (
 // below it, unless they ask for thousands of partitions.
 const freeEstimateMax = 1<<20 - 1
 
+// countedResponse is closed once a response that counts in Memory.descriptions is written. It is
+// nil if there was none.
+type countedResponse <-chan struct{}
+
+// freeEstimate returns the largest estimate without a reservation, given a connection's last
+// counted response. A client that asks faster than it reads must queue too. Its responses would
+// otherwise overtake the waiters, and keep the share full for ever.
+func (last countedResponse) freeEstimate() int64 {
+	if last == nil {
+		return freeEstimateMax
+	}
+	select {
+	case <-last:
+		return freeEstimateMax
+	default:
+		return headBytes
+	}
+}
+
 // admitResponse calls then once there is memory for the response to q. m may be nil.
 func (m *Memory) admitResponse(c stage.Context, r *Request, q kmsg.Request, then func(stage.Context)) {
 	if m == nil {
@@ -39,7 +58,7 @@ func (m *Memory) admitResponse(c stage.Context, r *Request, q kmsg.Request, then
 		return
 	}
 	estimate := m.estimateResponse(r, q)
-	if estimate <= freeEstimateMax {
+	if estimate <= r.conn.lastCounted.freeEstimate() {
 		then(c)
 		return
 	}
@@ -146,6 +165,7 @@ func (m *Memory) countResponse(r *Request, a *Response) {
 	if size > headBytes {
 		a.reservation.budget = m.descriptions
 		a.reservation.add(size)
-		a.holdsUpOthers = true
+		a.finished = make(chan struct{})
+		r.conn.lastCounted = a.finished
 	}
 }

@@ -45,20 +45,15 @@ type socket struct {
 	// ended is closed with the connection.
 	ended chan struct{}
 
-	// frames counts the requests that were read. It belongs to the reading goroutine.
-	frames frameCounts
-
 	input  input
 	output output
 
-	mu        sync.Mutex
-	change    sync.Cond // of the fields below
-	inFlight  int       // requests without a response
-	bytes     int       // of the requests in flight
-	counted   int       // the part of bytes that has arrived and that the intake counts
-	unwritten int       // responses that are not written yet
-	permit    readPermit
-	closed    bool
+	mu     sync.Mutex
+	change sync.Cond // of the fields below
+	// window belongs to mu, except for its frames, which only the reading goroutine uses.
+	window  Window
+	counted int // bytes of the requests in flight that have arrived and that the intake counts
+	closed  bool
 	// memoryReleased is set once the connection's memory is returned. Requests that finish later
 	// return none.
 	memoryReleased bool
@@ -80,7 +75,7 @@ func newSocket(l *Listener, conn net.Conn) *socket {
 	}
 	s.authenticated.Store(l.opts.SASL == nil)
 	s.input.socket = s
-	s.input.claim.host = s.ip
+	s.input.arrival = l.opts.Memory.NewArrival(s.ip)
 	s.output.socket = s
 	return s
 }
@@ -108,7 +103,8 @@ func (s *socket) run() {
 		stop := opts.TLS.Watch(encrypted, s.closeNow)
 		defer stop()
 	}
-	opts.notify = func(msg any) { s.listener.stage.Send(s.address, msg) }
+	opts.Notify = func(msg any) { s.listener.stage.Send(s.address, msg) }
+	opts.SetPermit = s.setPermit
 	spawned := s.listener.stage.Spawn(s.address, NewConnection(s, opts))
 	err = s.readFrames()
 	s.input.releaseBuffer()
@@ -151,7 +147,7 @@ func (s *socket) releaseMemory() {
 	s.memoryReleased = true
 	held := s.counted
 	s.mu.Unlock()
-	s.listener.intake.release(s.ip, held)
+	s.input.arrival.Release(held)
 }
 
 func (s *socket) readFrames() error {
@@ -172,7 +168,7 @@ func (s *socket) readFrames() error {
 			loginDone()
 			return err
 		}
-		s.frames.add(body)
+		s.window.NoteFrame(body)
 		processors.noteRequest(size)
 		pass := stage.Stage.Deliver
 		if len(s.input.buffer) > 0 { // requests that have arrived together are handled together
@@ -191,16 +187,16 @@ func (s *socket) readFrames() error {
 // readRequest reads a request once the connection and the node have room for it. counted is what
 // the intake counts for it until requestDone.
 func (s *socket) readRequest(size int) (body []byte, counted int, err error) {
-	held, isOpen := s.admitRequest(size)
+	isCounted, isOpen := s.admitRequest(size)
 	if !isOpen {
 		return nil, 0, net.ErrClosed
 	}
-	body, err = s.input.readBody(size, held > headBytes)
+	body, err = s.input.readBody(size, isCounted)
 	if err != nil {
 		s.requestDone(size, 0)
 		return nil, 0, err
 	}
-	if held <= headBytes {
+	if !isCounted {
 		return body, 0, nil
 	}
 	s.mu.Lock()
@@ -209,17 +205,17 @@ func (s *socket) readRequest(size int) (body []byte, counted int, err error) {
 	return body, size, nil
 }
 
-// admitRequest waits until the connection may have one more request. It returns the bytes of all
-// its requests with that one.
+// admitRequest waits until the connection may have one more request. It reports whether the intake
+// counts that request.
 //
 // It cannot see meanwhile whether the client has left. So a pause without a request in flight, as
 // for a quota, counts as idle time.
-func (s *socket) admitRequest(size int) (held int, isOpen bool) {
+func (s *socket) admitRequest(size int) (isCounted, isOpen bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var idle *time.Timer
-	for !s.closed && !s.mayRead(size) {
-		if idle == nil && s.inFlight == 0 && s.permit.mode == readNothing {
+	for !s.closed && !s.window.MayRead(size, &s.listener.limits) {
+		if idle == nil && s.window.inFlight == 0 && s.window.permit.mode == readNothing {
 			idle = time.AfterFunc(s.listener.limits.Idle, s.closeNow)
 		}
 		s.change.Wait()
@@ -228,40 +224,28 @@ func (s *socket) admitRequest(size int) (held int, isOpen bool) {
 		idle.Stop()
 	}
 	if s.closed {
-		return 0, false
+		return false, false
 	}
-	s.inFlight++
-	s.bytes += size
-	return s.bytes, true
-}
-
-// mayRead needs the lock.
-func (s *socket) mayRead(size int) bool {
-	if s.bytes+size > headBytes && !s.permit.allows(&s.frames) {
-		return false
-	}
-	limits, open := &s.listener.limits, s.inFlight+s.unwritten
-	return open == 0 || (open < limits.ConnectionRequests && s.bytes+size <= limits.ConnectionBytes)
+	return s.window.Admit(size), true
 }
 
 // requestDone ends what readRequest began.
 func (s *socket) requestDone(size, counted int) {
 	s.mu.Lock()
-	s.inFlight--
-	s.bytes -= size
+	s.window.Done(size)
 	s.counted -= counted
 	s.change.Signal()
 	isReleased := s.memoryReleased
 	s.mu.Unlock()
 	if !isReleased {
-		s.listener.intake.release(s.ip, counted)
+		s.input.arrival.Release(counted)
 	}
 }
 
 func (s *socket) busy() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.inFlight+s.unwritten > 0
+	return s.window.inFlight+s.window.unwritten > 0
 }
 
 // closeNow ends the connection at once.

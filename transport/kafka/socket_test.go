@@ -55,7 +55,7 @@ func openWith(t testing.TB, static setting.Values, limits Limits, move func(h *h
 	}
 	t.Cleanup(func() {
 		l.Close()
-		if used := l.intake.use().Bytes; used != 0 {
+		if used := l.opts.Memory.requests.use().Bytes; used != 0 {
 			t.Errorf("%d bytes of requests are still held", used)
 		}
 	})

@@ -48,9 +48,8 @@ type Response struct {
 	Slices []EmbeddedSlice
 
 	reservation reservation // memory that the response holds until Finish
-	// holdsUpOthers is set if requests can wait for that memory.
-	holdsUpOthers bool
-	finished      chan struct{} // closed by Finish; nil if nobody watches the response
+	// finished is closed by Finish. It is nil unless requests can wait for that memory.
+	finished chan struct{}
 }
 
 // EmbeddedSlice is a slice of a log that belongs before Bytes[At]. A response has them in ascending
