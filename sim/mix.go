@@ -18,11 +18,13 @@ const (
 	WithUndelete
 	WithMigration
 	WithTeams
+	// WithGreedy is never drawn, since it would shift the known seeds of planted bugs.
+	WithGreedy
 )
 
 // ingredientNames are in the order of the bits.
 var ingredientNames = []string{"racks", "tiers", "compaction", "transactions", "queues", "nats", "passing", "lasting",
-	"undelete", "migration", "teams"}
+	"undelete", "migration", "teams", "greedy"}
 
 // Has reports whether the mix has all ingredients of another.
 func (m Mix) Has(other Mix) bool { return m&other == other }

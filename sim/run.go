@@ -241,6 +241,7 @@ func (t *trial) checkLeftovers() {
 	if !t.runUntil(2*time.Second, func() bool { return connected() == 0 }) {
 		t.fail(check.NothingLeaks, "%d connections are left.", connected())
 	}
+	t.checkShares()
 	// Members of a group wait up to 2 s for each other. The actors need not be free at the same time:
 	// between distant racks some heartbeat is always on its way.
 	busy := t.parkingActors()

@@ -32,6 +32,8 @@ type Scenario struct {
 	Racks *Racks `json:",omitempty"`
 	// Lasting is nil in a world whose faults all pass.
 	Lasting *Lasting `json:",omitempty"`
+	// Greed is nil in a world without a greedy client.
+	Greed *Greed `json:",omitempty"`
 	// Restart has smaller limits than those of a real node; nil: it has not.
 	Restart *restart.Limits `json:",omitempty"`
 	// Crash is nil unless the run ends with one. It needs Restart.

@@ -152,6 +152,8 @@ func (s Share) Draw(seed uint64) *Scenario {
 		return DrawLasting(seed, s.Nodes)
 	case s.Forced == WithQueues:
 		return DrawQueues(seed, s.Nodes)
+	case s.Forced == WithGreedy:
+		return DrawGreedy(seed, s.Nodes)
 	}
 	return DrawSwarm(seed, s.Nodes, s.Forced|WithPassingFaults)
 }

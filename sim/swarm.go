@@ -46,6 +46,7 @@ func DrawSwarm(seed uint64, nodes int, mix Mix) *Scenario {
 		{0, s.drawRestart},
 		{WithMigration, s.drawMigration},
 		{WithTeams, s.addTeams},
+		{WithGreedy, s.addGreedy},
 	} {
 		if mix.Has(step.needs) {
 			step.draw(stream(seed, fmt.Sprint("swarm/", i)))

@@ -110,6 +110,11 @@ func newTrial(s *Scenario, o Options) (*trial, error) {
 	if s.Restart != nil {
 		options.Restart = *s.Restart
 	}
+	if g := s.Greed; g != nil {
+		options.RequestBytes = g.RequestBytes
+		options.DescriptionBytes = g.DescriptionBytes
+		options.Network.Lines = map[string]network.Line{greedyName: g.Line}
+	}
 	options.Schemas = s.Schemas != nil
 	options.Budgets = s.hasClient(workload.Tenant)
 	options.Log = slog.New(&logHandler{trial: t})
@@ -182,6 +187,9 @@ func (t *trial) Rand(name string) *rand.Rand { return t.World.Rand(name) }
 
 // Dial is part of workload.World.
 func (t *trial) Dial(client string, node message.NodeID, h workload.Handler) workload.Conn {
+	if t.isTimed(client) {
+		return t.dialTimed(client, node, h)
+	}
 	return t.World.Dial(client, t.reachable(node), h)
 }
 

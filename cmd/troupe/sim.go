@@ -42,6 +42,7 @@ type simFlags struct {
 	lasting    bool
 	migration  bool
 	teams      bool
+	greedy     bool
 	swarm      bool
 	plant      string
 	regression string
@@ -62,6 +63,7 @@ func newSim() *cobra.Command {
   troupe sim --racks --seeds 100
   troupe sim --queues --seeds 1000
   troupe sim --lasting --seeds 100
+  troupe sim --greedy --seeds 100
   troupe sim --queues --tiers --lasting --seeds 100
   troupe sim --swarm --seeds 1000
   troupe sim --mutants
@@ -79,6 +81,8 @@ func newSim() *cobra.Command {
 	f.BoolVar(&s.lasting, "lasting", false,
 		"simulate full disks, sick disks and cut links that stay; without --nodes, each seed draws 1, 3 or 5 nodes")
 	f.BoolVar(&s.teams, "teams", false, "add a budget that fills up, and a user who is blocked")
+	f.BoolVar(&s.greedy, "greedy", false,
+		"add a client that takes all the memory it can get; alone it also bounds the other clients' waits")
 	f.BoolVar(&s.migration, "migration", false,
 		"simulate the upgrade of old data, and kill the leader that migrates it; without --nodes, each seed draws 1 to 5 nodes")
 	f.BoolVar(&s.swarm, "swarm", false,
@@ -153,7 +157,7 @@ func (s *simFlags) run(c *cobra.Command, _ []string) error {
 
 // drawsNodes reports whether seeds draw the number of nodes, unless --nodes is given.
 func (s *simFlags) drawsNodes() bool {
-	return s.swarm || s.racks || s.queues || s.lasting || s.migration || s.teams
+	return s.swarm || s.racks || s.queues || s.lasting || s.migration || s.teams || s.greedy
 }
 
 func (s *simFlags) share() sim.Share {
@@ -164,7 +168,7 @@ func (s *simFlags) share() sim.Share {
 	}
 	for ingredient, isForced := range map[sim.Mix]bool{sim.WithRacks: s.racks, sim.WithQueues: s.queues,
 		sim.WithLastingFault: s.lasting, sim.WithTiers: s.tiers, sim.WithMigration: s.migration,
-		sim.WithTeams: s.teams} {
+		sim.WithTeams: s.teams, sim.WithGreedy: s.greedy} {
 		if isForced {
 			share.Forced |= ingredient
 		}

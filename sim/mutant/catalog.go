@@ -333,4 +333,14 @@ var All = []Mutant{
 	{"deletion-drops-pending-offset", Swarm, "A transaction's offset is lost if its topic is deleted meanwhile."},
 	{"id-serves-new-name", Swarm, "A topic that is undeleted under another name keeps the id that clients know."},
 	{"ready-without-deleted", Swarm, "A replaced node is ready before it has copied the deleted topics."},
+
+	{"throttled-read-on", Greedy, "A socket reads the requests of a client that is throttled."},
+	{"first-requests-read-ahead", Greedy, "A new connection reads ahead before its quota is known."},
+	{"parked-fetch-keeps-frame", Greedy, "A huge fetch holds its memory while it waits for records."},
+	{"overdraft-kept", Greedy, "A request that never ends keeps the overdraft."},
+	{"stalled-reader-kept", Greedy, "A client that reads nothing gets as much time as a slow one."},
+	{"slow-reader-kept", Greedy, "A client keeps a response's memory for as long as it reads a little."},
+	{"responses-overtake", Greedy, "A client that asks faster than it reads passes the waiters."},
+	{"small-responses-wait", Greedy, "A small response waits behind the huge ones."},
+	{"abandoned-request-counted", Greedy, "A request keeps its memory after its connection has ended."},
 }

@@ -10,7 +10,8 @@ type edit struct {
 
 // edits lists the edits by file. Several bugs may share one.
 var edits = slices.Concat(logEdits, kafkaEdits, levelEdits, aheadEdits, restEdits, voterEdits, placementEdits, streamEdits, sharedEdits, schemaEdits, tierEdits,
-	queueEdits, jobEdits, lastingEdits, tailEdits, damageEdits, undeleteEdits, roundEdits, teamEdits)
+	queueEdits, jobEdits, lastingEdits, tailEdits, damageEdits, undeleteEdits, roundEdits, teamEdits,
+	greedyEdits)
 
 // logEdits plant bugs in the log, its replication and the metadata.
 var logEdits = []edit{

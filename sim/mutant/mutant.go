@@ -33,7 +33,7 @@ type Mutant struct {
 }
 
 // World is the kind of world in which a bug is looked for: a number of nodes, Links, Racks,
-// Queues, Lasting, Swarm, Migration or Teams.
+// Queues, Lasting, Swarm, Migration, Teams or Greedy.
 type World int
 
 // Links is the world of package links, with two ends of a link.
@@ -57,10 +57,13 @@ const Migration World = -5
 // Teams is the world of sim.DrawSwarm with a budget and a block.
 const Teams World = -6
 
+// Greedy is the world of sim.DrawGreedy, with a client that takes all the memory it can get.
+const Greedy World = -7
+
 // share returns a share of the world's seeds that has none yet.
 func (w World) share() sim.Share {
 	forced := map[World]sim.Mix{Racks: sim.WithRacks, Queues: sim.WithQueues, Lasting: sim.WithLastingFault,
-		Migration: sim.WithMigration, Teams: sim.WithTeams}
+		Migration: sim.WithMigration, Teams: sim.WithTeams, Greedy: sim.WithGreedy}
 	return sim.Share{Stride: 1, Nodes: max(int(w), 0), Links: w == Links, Forced: forced[w], Swarm: w == Swarm}
 }
 
@@ -73,6 +76,8 @@ func (w World) String() string {
 		return "migration"
 	case Teams:
 		return "teams"
+	case Greedy:
+		return "greedy"
 	case Racks:
 		return "racks"
 	case Queues:

@@ -20,7 +20,7 @@ func TestEveryBugIsPlanted(t *testing.T) {
 	}
 	names := map[string]bool{}
 	for i, m := range All {
-		if names[m.Name] || m.What == "" || m.World < Teams || m.World > 7 || places[m.Name] == 0 {
+		if names[m.Name] || m.What == "" || m.World < Greedy || m.World > 7 || places[m.Name] == 0 {
 			t.Errorf("mutant %d: %+v, at %d places", i, m, places[m.Name])
 		}
 		names[m.Name] = true

@@ -27,6 +27,7 @@ type Conn struct {
 	secured  bool          // it uses the listener at which clients must log in
 	listener *listener
 	address  message.Address
+	socket   *socket // nil if the node has no kafka.Memory
 
 	// lastRequestAt and lastResponseAt are when the last frame of each direction arrives. Later
 	// frames arrive after it.
@@ -107,7 +108,12 @@ func (c *Conn) accept(node message.NodeID) {
 	if c.secured {
 		opts = d.secured
 	}
-	d.stage.Spawn(c.address, kafka.NewConnection(nodeEnd{c}, opts))
+	var end kafka.ClientConn = nodeEnd{c}
+	if opts.Memory != nil {
+		opts = newSocket(c, opts)
+		end = c.socket
+	}
+	d.stage.Spawn(c.address, kafka.NewConnection(end, opts))
 	for _, frame := range c.earlyFrames {
 		c.schedule(&c.lastRequestAt, 0, func() { c.receiveRequest(frame) })
 	}
@@ -129,6 +135,10 @@ func (c *Conn) receiveRequest(frame []byte) {
 
 // admit passes arrived requests to the actor while not too many are unanswered or unread.
 func (c *Conn) admit() {
+	if c.socket != nil {
+		c.socket.admit()
+		return
+	}
 	for len(c.backlog) > 0 && !c.nodeClosed && c.inFlight+c.undelivered < c.listener.limits.ConnectionRequests {
 		frame := c.backlog[0]
 		c.backlog = c.backlog[1:]
@@ -137,13 +147,17 @@ func (c *Conn) admit() {
 	}
 }
 
-// release overwrites a frame that the broker has released, so that a later use of it shows.
-func (c *Conn) release(frame []byte, reusable bool) {
+// overwrite spoils a frame that the broker has released, so that a later use of it shows.
+func overwrite(frame []byte, reusable bool) {
 	if reusable {
 		for i := range frame {
 			frame[i] = 0xdb
 		}
 	}
+}
+
+func (c *Conn) release(frame []byte, reusable bool) {
+	overwrite(frame, reusable)
 	if c.inFlight--; len(c.backlog) > 0 {
 		c.net.time.After(0, c.admit)
 	}
@@ -158,6 +172,9 @@ func (c *Conn) closeNode(how kafka.Closed) {
 	c.nodeClosed = true
 	c.listener.conns = slices.DeleteFunc(c.listener.conns, func(o *Conn) bool { return o == c })
 	c.listener.stage.Send(c.address, &how)
+	if c.socket != nil {
+		c.socket.releaseAll()
+	}
 }
 
 // closeClientLater notifies the client of the end after everything that was sent to it.

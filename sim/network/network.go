@@ -36,6 +36,8 @@ type Options struct {
 	Reset float64
 	// SlowReader is the probability that a client reads a hundred times more slowly.
 	SlowReader float64
+	// Lines has the speed of clients by their names. It applies at nodes with a kafka.Memory.
+	Lines map[string]Line
 }
 
 func (o Options) withDefaults() Options {
@@ -161,6 +163,9 @@ func (n *Network) stream(client string) *rand.Rand {
 func withDefaults(l kafka.Limits) kafka.Limits {
 	if l.RequestBytes == 0 {
 		l.RequestBytes = 100 << 20
+	}
+	if l.ConnectionBytes == 0 {
+		l.ConnectionBytes = 64 << 20
 	}
 	if l.ConnectionRequests == 0 {
 		l.ConnectionRequests = 64

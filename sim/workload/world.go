@@ -141,7 +141,7 @@ type Spec struct {
 	DeployMillis int `json:",omitempty"`
 	// Poison is the most poison jobs that a JobProducer writes.
 	Poison int `json:",omitempty"`
-	// Actions are those from which a QueueOperator draws.
+	// Actions lists what a QueueOperator draws from, or the one request of a Greedy client.
 	Actions []string `json:",omitempty"`
 	Version int16
 	// MovesDeleted has an Undeleter move the replicas of its topic while that is deleted.
@@ -154,6 +154,8 @@ type Spec struct {
 	FullDisks bool `json:",omitempty"`
 	// Blocks has a Guard block and unblock the guests too.
 	Blocks bool `json:",omitempty"`
+	// Connections is how many a Greedy client has, and QuotaBytes its producer_byte_rate; 0: none.
+	Connections, QuotaBytes int `json:",omitempty"`
 }
 
 // Kind names a kind of client. The values are part of stored scenarios.
@@ -182,6 +184,9 @@ const (
 	Guard        Kind = "guard"    // changes access rules and passwords
 	Guest        Kind = "guest"    // a client with limited rights
 	Tenant       Kind = "tenant"   // fills a budget
+
+	Greedy    Kind = "greedy"    // takes as much of a node's memory as it can get
+	Describer Kind = "describer" // asks for settings
 
 	Registrant   Kind = "registrant"    // a client of the schema registry
 	SchemaCopier Kind = "schema-copier" // writes _schemas past the registry
@@ -273,6 +278,10 @@ func New(w World, h *check.History, s Spec, topics []*check.Topic) Client {
 		return newStubborn(w, h, s, topics[s.Topic])
 	case Hostile:
 		return newHostile(w, s)
+	case Greedy:
+		return newGreedy(w, h, s, topics[s.Topic])
+	case Describer:
+		return &describer{connection: newConnection(w, h, s.Name), spec: s, topic: topics[s.Topic]}
 	}
 	panic(fmt.Sprintf("workload: there is no client kind %q", s.Kind))
 }

@@ -57,6 +57,8 @@ type Node struct {
 	Backups kafka.BackupTiers
 	// Mirrors are those of the next start; nil if there are none. The caller runs and stops them.
 	Mirrors node.Mirrors
+	// Memory is what the Kafka clients of the last incarnation share; nil if that is not counted.
+	Memory *kafka.Memory
 	// Stall makes the disk slow, or lets it hang.
 	Stall Stall
 
@@ -162,6 +164,9 @@ func (n *Node) Start() error {
 		PartSequences: partSequences, Contacts: n.cluster.contacts(), Directory: n.Directory(), MemoryBytes: memoryLimit(n.world.opts.Seed),
 		Parser: parser, Validator: validator, Store: n.Store, Level: n.Level, Version: "simulated",
 		Usage: n.usage(), ImageChanged: n.imageChanged(), Restart: n.world.opts.Restart})
+	if o := n.world.opts; o.RequestBytes > 0 {
+		n.Memory = kafka.NewScaledMemory(o.RequestBytes, o.DescriptionBytes)
+	}
 	n.world.Net.Open(s, n.connectionOptions(validator), login, n.connectionLimits())
 	n.awaitServing(s)
 	if n.world.opts.Budgets {
@@ -261,6 +266,7 @@ func (n *Node) connectionOptions(validator *validation.Validator) kafka.Options 
 		log = slog.New(slog.DiscardHandler)
 	}
 	return kafka.Options{Node: n.ID, Listener: n.config.Listeners[0].Name, Static: n.config.Values, Log: log, Validator: validator,
+		Memory:      n.Memory,
 		BackupTiers: n.Backups, Mirrors: n.Mirrors, Quotas: kafka.NewClientQuotas(), RemotePace: kafka.NewRemotePace(16 << 20),
 		ShareSessions: kafka.NewShareSessions(l), Sessions: kafka.NewSessions(int(l.Number("max.incremental.fetch.session.cache.slots")))}
 }

@@ -43,6 +43,9 @@ type Options struct {
 	Schemas bool
 	// Budgets has every node report the sizes of its partitions.
 	Budgets bool
+	// RequestBytes and DescriptionBytes are these shares of each node's memory. Without RequestBytes
+	// the nodes do not count the memory of their Kafka clients.
+	RequestBytes, DescriptionBytes int64
 	// Log gets the nodes' log records; nil discards them.
 	Log *slog.Logger
 	// Trace, if set, is called before every step.
