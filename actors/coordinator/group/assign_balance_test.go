@@ -107,7 +107,7 @@ func BenchmarkJoin(b *testing.B) {
 	for _, assignor := range Assignors() {
 		for _, members := range []int{1, 100} {
 			b.Run(fmt.Sprint(assignor, "/", members), func(b *testing.B) {
-				g, names := New(settings, topics, brain.Env{}), slices.Collect(topics.TopicNames())
+				g, names := New(settings, topics, brain.Env{}), slices.Collect(topics.TopicNames(""))
 				beat := func(member int, epoch int32) {
 					g.Decide(time.Unix(1, 0), 0, &message.ConsumerGroupHeartbeat{Group: "g", Member: fmt.Sprint(member),
 						MemberEpoch: epoch, Topics: names, Assignor: assignor})

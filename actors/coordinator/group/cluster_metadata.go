@@ -16,8 +16,8 @@ type ClusterMetadata interface {
 	Version() int64
 	// Topic returns a topic by its name.
 	Topic(name string) (Topic, bool)
-	// TopicNames yields the names of all topics, ascending.
-	TopicNames() iter.Seq[string]
+	// TopicNames yields the names of the topics that begin with a prefix, ascending.
+	TopicNames(prefix string) iter.Seq[string]
 	// Partition returns a partition by its topic's name; nil if there is none.
 	Partition(topic string, index int32) (message.PartitionID, *image.Partition)
 	// HasReplicaInRack reports whether a partition has a replica in a rack.

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,8 +29,9 @@ func (k testTopics) Topic(name string) (Topic, bool) {
 	return Topic{Name: name, ID: message.TopicID{15: t.id}, Partitions: t.partitions}, ok
 }
 
-func (k testTopics) TopicNames() iter.Seq[string] {
-	return slices.Values(slices.Sorted(maps.Keys(k)))
+func (k testTopics) TopicNames(prefix string) iter.Seq[string] {
+	isOther := func(name string) bool { return !strings.HasPrefix(name, prefix) }
+	return slices.Values(slices.DeleteFunc(slices.Sorted(maps.Keys(k)), isOther))
 }
 
 func (k testTopics) HasReplicaInRack(p message.PartitionID, rack string) bool {

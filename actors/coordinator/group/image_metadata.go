@@ -2,6 +2,7 @@ package group
 
 import (
 	"iter"
+	"strings"
 	"time"
 
 	"github.com/troupe-broker/troupe/actors/broker/image"
@@ -34,10 +35,10 @@ func (k *imageMetadata) Topic(name string) (Topic, bool) {
 	return Topic{Name: t.Name, ID: t.ID, Partitions: int32(len(t.Partitions))}, true
 }
 
-func (k *imageMetadata) TopicNames() iter.Seq[string] {
+func (k *imageMetadata) TopicNames(prefix string) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		for t := range k.image.Topics() {
-			if !yield(t.Name) {
+		for t := range k.image.TopicsFrom(prefix) {
+			if !strings.HasPrefix(t.Name, prefix) || !yield(t.Name) {
 				return
 			}
 		}

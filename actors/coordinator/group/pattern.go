@@ -56,6 +56,14 @@ func compilePattern(text string) (*regexp.Regexp, error) {
 	return regexp.Compile(`^(?:` + text + `)$`)
 }
 
+// literalPrefix returns what all names that a pattern matches begin with.
+func literalPrefix(text string) (prefix string) {
+	if regex, err := regexp.Compile(text); err == nil {
+		prefix, _ = regex.LiteralPrefix()
+	}
+	return prefix
+}
+
 // matchesAfter returns the matches after a change of some topics, if the pattern matches any of
 // their names. It looks at no other topic.
 func (p *pattern) matchesAfter(c ClusterMetadata, changed []string) (matches []string, isAffected bool) {
@@ -122,7 +130,7 @@ func (g *Groups) resolvePattern(now time.Time, o *Group, text string) {
 		p.regex, _ = compilePattern(text)
 	}
 	var matches []string
-	for name := range g.cluster.TopicNames() {
+	for name := range g.cluster.TopicNames(literalPrefix(text)) {
 		if p.regex != nil && p.regex.MatchString(name) {
 			matches = append(matches, name)
 		}
