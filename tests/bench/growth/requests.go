@@ -105,7 +105,7 @@ var requestSettings = []string{
 }
 
 const (
-	// A request is measured in several rounds, each with its own clients. The cheapest round counts,
+	// A request is measured in several rounds, each with other clients. The cheapest round counts,
 	// since garbage collections and periodic work only add to a cost.
 	rounds, clientsPerRound = 5, 8
 	// roundTime is the least time for which a round repeats its request.
