@@ -14,7 +14,7 @@
 //	        24 4 CRC of the round before it in this file (0: the first)
 //	        28 4 CRC of 0..28 and of the entries   32 . entries
 //	entry   0 4 bytes of batch   4 1 kind: 1 batch, 2 truncate to, 3 start at, 4 synced
-//	        5 1 1 if the batch is an S2 block (from level 8 on), or 0   6 2 zero
+//	        5 1 1 if the batch is a MinLZ block (from level 8 on), or 0   6 2 zero
 //	        8 4 leader epoch   12 4 partition   16 16 topic id   32 8 offset   40 . batch
 //
 // All CRCs are CRC-32C and all numbers are big-endian. A round is valid if its seed, its sequence,

@@ -2,16 +2,19 @@ package journal
 
 import (
 	"fmt"
-	"slices"
 
-	"github.com/klauspost/compress/s2"
+	"github.com/minio/minlz"
 
 	"github.com/troupe-broker/troupe/persistence/record"
 )
 
-// packedBytesMax is the largest batch that is compressed. It bounds what a damaged entry can make a
-// reader allocate.
-const packedBytesMax = 1 << 20
+const (
+	// packedBytesMax is the largest batch that is compressed. It bounds what a damaged entry can make
+	// a reader allocate.
+	packedBytesMax = 1 << 20
+	// blocksBytesMax bounds the memory for the compressed batches of a round. The rest stay as they are.
+	blocksBytesMax = 4 << 20
+)
 
 // Pack compresses the batches that shrink by an eighth, and returns the number of bytes saved. It
 // takes each by itself, because a replay reads the entries of one partition. The entries are valid
@@ -20,18 +23,20 @@ func (j *Journal) Pack(entries []Entry) (saved int64) {
 	size := 0
 	for i := range entries {
 		if entries[i].mayShrink() {
-			size += s2.MaxEncodedLen(len(entries[i].Batch))
+			size = min(size+minlz.MaxEncodedLen(len(entries[i].Batch)), blocksBytesMax)
 		}
 	}
-	j.blocks = slices.Grow(j.blocks[:0], size)
-	free := j.blocks[:size]
+	if size > len(j.blocks) {
+		j.blocks = make([]byte, min(2*size, blocksBytesMax))
+	}
+	free := j.blocks
 	for i := range entries {
 		e := &entries[i]
-		if !e.mayShrink() {
+		if !e.mayShrink() || minlz.MaxEncodedLen(len(e.Batch)) > len(free) {
 			continue
 		}
-		block := s2.Encode(free, e.Batch)
-		if len(block) <= len(e.Batch)-len(e.Batch)/8 {
+		block := minlz.TryEncode(free, e.Batch, minlz.LevelFastest)
+		if block != nil && len(block) <= len(e.Batch)-len(e.Batch)/8 {
 			saved += int64(len(e.Batch) - len(block))
 			free = free[len(block):]
 			e.Batch = block
@@ -47,14 +52,12 @@ func (e *Entry) mayShrink() bool {
 }
 
 func unpack(block []byte) ([]byte, error) {
-	size, err := s2.DecodedLen(block)
+	size, err := minlz.DecodedLen(block)
 	if err != nil {
 		return nil, err
 	}
 	if size > packedBytesMax {
 		return nil, fmt.Errorf("a compressed batch claims to have %d bytes", size)
 	}
-	return s2.Decode(nil, block)
+	return minlz.Decode(nil, block)
 }
-
-//lint:file-ignore SA1019 Only the encoder of S2 is deprecated, and its successor reads its blocks.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/klauspost/compress/s2"
+	"github.com/minio/minlz"
 
 	"github.com/troupe-broker/troupe/persistence/record"
 	"github.com/troupe-broker/troupe/persistence/vfs"
@@ -37,9 +37,32 @@ func TestPackedBatchesAreReplayedAsTheyWere(t *testing.T) {
 }
 
 func TestAnOversizedBlockIsRefused(t *testing.T) {
-	if _, err := unpack(s2.Encode(nil, make([]byte, packedBytesMax+1))); err == nil {
+	block := minlz.TryEncode(nil, make([]byte, packedBytesMax+1), minlz.LevelFastest)
+	if _, err := unpack(block); block == nil || err == nil {
 		t.Error("it was decompressed")
 	}
 }
 
-//lint:file-ignore SA1019 Only the encoder of S2 is deprecated, and its successor reads its blocks.
+func TestAHugeRoundIsPackedWithinBoundedMemory(t *testing.T) {
+	const size = 256 << 10
+	originals := make([]Entry, 4*blocksBytesMax/size)
+	for i := range originals {
+		originals[i] = entryOf(0, int64(i), size)
+		_, _ = rand.NewChaCha8([32]byte{byte(i)}).Read(originals[i].Batch[size/2:])
+	}
+	entries := slices.Clone(originals)
+	j, _ := mustOpen(t, vfs.Memory(vfs.MemoryOptions{}), Checkpoint{}, 1)
+	j.Pack(entries)
+	if len(j.blocks) > blocksBytesMax || !entries[0].isPacked || entries[len(entries)-1].isPacked {
+		t.Fatalf("%d bytes of blocks; the first batch is packed: %v", len(j.blocks), entries[0].isPacked)
+	}
+	for i, e := range entries {
+		batch := []byte(e.Batch)
+		if e.isPacked {
+			batch, _ = unpack(batch)
+		}
+		if !bytes.Equal(batch, originals[i].Batch) {
+			t.Errorf("entry %d has changed", i)
+		}
+	}
+}
