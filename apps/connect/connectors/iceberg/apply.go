@@ -169,7 +169,7 @@ func (t *target) checkPartial(c *change) error {
 		if !f.IsUnchanged {
 			continue
 		}
-		if !c.event.IsSuperseded() && !c.event.IsDeletedLater() {
+		if !c.event.IsSuperseded() && !c.event.IsSettledLater() {
 			if err := cdc.CheckUnchanged(&t.session.task.Task, c.record, f.Name); err != nil {
 				return err
 			}

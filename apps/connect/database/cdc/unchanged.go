@@ -27,9 +27,10 @@ func (c *Change) NeedsEarlier() bool {
 	return !c.IsSuperseded() && (hasPrefix(c.headers, unchangedHeader) || c.placeholders() != nil)
 }
 
-// IsDeletedLater reports whether a delete follows a new row that lacks long values. Troupe's source
-// reads those from the table, and leaves them out only if the row is gone by then.
-func (c *Change) IsDeletedLater() bool { return c.IsOwn() && c.MayBeNew() }
+// IsSettledLater reports whether later events settle a new row that lacks long values. Troupe's
+// source reads those from the table. It leaves them out if the row is gone by then, and a delete
+// follows. Or their column was altered, and it reads the table again or reports missing values.
+func (c *Change) IsSettledLater() bool { return c.IsOwn() && c.MayBeNew() }
 
 // isPlaceholder is false for a real value that equals one.
 func (c *Change) isPlaceholder(column string, value any) bool {

@@ -67,7 +67,7 @@ func (s *Sink) insertIncomplete(ctx context.Context, c change, refusal error) er
 // checkIncomplete asks about a new row without its long values.
 func (s *Sink) checkIncomplete(record *connect.Record) error {
 	c := cdc.Parse(record)
-	if c.IsDeletedLater() && s.options.deletes != "false" {
+	if c.IsSettledLater() && s.options.deletes != "false" {
 		return nil
 	}
 	loss := connect.Loss{Cause: "a new row lacks its unchanged long values",
