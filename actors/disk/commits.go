@@ -158,7 +158,7 @@ func (d *Disk) finishPartition(c stage.Context, p *partitionState) {
 			d.queueMarker(p)
 		}
 	} else {
-		d.inUse.count(p, d.sweeper.tails)
+		d.inUse.count(c.Now(), p, d.sweeper.tails)
 		d.queueWriteback(p)
 	}
 	d.checkpoint.changed = true

@@ -52,12 +52,9 @@ func (d *Disk) chooseWays() {
 		// A direct sync would wait for a checkpoint's flush. Only if all bytes fit may a partition take
 		// the journal against the plan.
 		mayUseJournal := p.way == plan.Journal || (spare >= 0 && !p.maybeUnsynced)
-		switch {
-		case !mayUseJournal || p.bytes == 0 || p.flush.isCheckpoint:
-		case d.trickles(p):
-			d.scheduler.Journaled(p.bytes)
-		default:
-			p.way = d.scheduler.Way(r.began, p.checkpoint.Partition.Topic, p.bytes, p.way, d.direct.partitions)
+		if mayUseJournal && p.bytes > 0 && !p.flush.isCheckpoint {
+			p.way = d.scheduler.Way(r.began, plan.Backlog{Topic: p.checkpoint.Partition.Topic, Bytes: p.bytes,
+				Quicker: p.way, Trickles: p.trickle.Holds() && d.sweeper.tails != nil}, d.direct.partitions)
 		}
 		if p.way == plan.Direct {
 			r.directBytes += p.bytes
@@ -76,15 +73,10 @@ func (d *Disk) requiredWay(p *partitionState, hasRoom bool) plan.Way {
 	case p.maybeUnsynced:
 		return plan.Direct
 	case !hasRoom:
-	case p.flush.isCheckpoint, d.trickles(p), isSmall && (d.sweeper.tails != nil || d.direct.partitions > 0):
+	case p.flush.isCheckpoint, isSmall && (d.sweeper.tails != nil || d.direct.partitions > 0):
 		return plan.Journal
 	}
 	return plan.Either
-}
-
-// trickles reports whether a partition's appends keep to the journal and to its log's tail.
-func (d *Disk) trickles(p *partitionState) bool {
-	return p.bytes > 0 && p.trickle.Holds() && d.sweeper.tails != nil
 }
 
 // requeueForSync moves a partition's commits from the journal's round to a direct round.

@@ -1,6 +1,8 @@
 package disk
 
 import (
+	"time"
+
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/vfs"
 )
@@ -39,19 +41,25 @@ func (s *tailSweeper) swept(c stage.Context) {
 	s.schedule(c)
 }
 
-// logsInUse counts the partitions that take the journal, for the tails. A period lasts from the
-// beginning of one checkpoint to that of the next, and the larger count of the last two is valid.
+// logsInUse counts the partitions that take the journal, for the tails. It does so in periods, and
+// the larger count of the last two is valid.
 type logsInUse struct {
+	// period numbers the present one from 1 on.
 	period          uint64
+	began           time.Time
 	present, before int
 }
 
-func (u *logsInUse) count(p *partitionState, tails *vfs.Tails) {
-	if p.countedIn != u.period+1 {
-		p.countedIn = u.period + 1
+// inUsePeriod outlasts the 30 s for which Linux keeps a dirty page.
+const inUsePeriod = time.Minute
+
+func (u *logsInUse) count(now time.Time, p *partitionState, tails *vfs.Tails) {
+	if u.period == 0 || now.Sub(u.began).Abs() >= inUsePeriod {
+		*u = logsInUse{period: u.period + 1, began: now, before: u.present}
+	}
+	if p.countedIn != u.period {
+		p.countedIn = u.period
 		u.present++
 		tails.SetLogsInUse(max(u.present, u.before))
 	}
 }
-
-func (u *logsInUse) endPeriod() { *u = logsInUse{period: u.period + 1, before: u.present} }

@@ -106,7 +106,7 @@ if planted.Is("wiped-votes") {
 }
 return uint64(binary.BigEndian.Uint32(v.Directory[:]))<<32 | uint64(uint32(v.Node)+1)
 `},
-	{"actors/disk/checkpoint.go", `return &flushDone{errs: journal.SyncAll(files, parallel), job: job}`, `
+	{"actors/disk/flush.go", `return &flushDone{errs: journal.SyncAll(files, parallel), job: job}`, `
 if planted.Is("checkpoint-unsynced") {
 	return &flushDone{job: job}
 }

@@ -48,7 +48,7 @@ if planted.Is("sync-skips-journal") {
 	p.ownEntries = 0
 }
 `},
-	{"actors/disk/checkpoint.go", `d.direct.offer(p)`, `
+	{"actors/disk/flush.go", `d.direct.offer(p)`, `
 if !planted.Is("flush-keeps-commits") {
 	d.direct.offer(p)
 }

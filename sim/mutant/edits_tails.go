@@ -2,14 +2,14 @@ package mutant
 
 // tailEdits plant bugs in the tails that logs keep in memory.
 var tailEdits = []edit{
-	{"actors/disk/checkpoint.go", `c.Offload(d.expectedTime(len(files), 0, 0), func() any {`, `
+	{"actors/disk/flush.go", `c.Offload(d.expectedTime(len(files), 0, 0), func() any {`, `
 c.Offload(d.expectedTime(len(files), 0, 0), func() any {
 	if planted.Is("checkpoint-passes-tail") && d.sweeper.tails != nil {
 		d.sweeper.tails.InCheckpoint = true
 		defer func() { d.sweeper.tails.InCheckpoint = false }()
 	}
 `},
-	{"actors/disk/checkpoint.go", `if p.unwritten > 0 && !d.cannotWriteBack {`,
+	{"actors/disk/flush.go", `if p.unwritten > 0 && !d.cannotWriteBack {`,
 		`if p.unwritten > 0 && !d.cannotWriteBack && !planted.Is("checkpoint-passes-tail") {`},
 	{"persistence/vfs/tails.go", `type Tails struct {`, `
 func (s *Tails) skips() bool { return s.InCheckpoint && planted.Is("checkpoint-passes-tail") }

@@ -73,7 +73,7 @@ type Scheduler struct {
 	lastID JobID
 	// passed is the number of foreground jobs since the last background job.
 	passed int
-	// haste is the factor for background slices, from 1 to hasteMax.
+	// haste is the factor for background slices, from 1 to HasteMax.
 	haste int
 	// lastQuiet is when the last append of a quiet topic arrived.
 	lastQuiet time.Time
@@ -86,7 +86,8 @@ const (
 	// looseStretch is the factor for slices that nothing urgent is likely to wait for. Larger slices
 	// cost less CPU time, and leave fewer gaps on a fast disk.
 	looseStretch = 4
-	hasteMax     = 8
+	// HasteMax is the largest result of Hurry.
+	HasteMax = 8
 	// urgentLifetime is for how long after urgent work more is expected.
 	urgentLifetime = 2 * time.Second
 	// backgroundTurn is the number of foreground jobs that may pass waiting background work.
@@ -130,28 +131,34 @@ func (s *Scheduler) Answered(topic message.TopicID, load Load, waited time.Durat
 // IsQuiet reports whether a topic writes so little that it never waits for others.
 func (s *Scheduler) IsQuiet(topic message.TopicID) bool { return !s.topics.busy[topic] }
 
-// Way returns the way for bytes of a topic that the journal has room for. It is the quicker way,
-// unless that has used up its budget. queued is the number of logs that wait for direct syncs.
+// Backlog is what a partition has for a round, if the journal has room for it.
+type Backlog struct {
+	Topic   message.TopicID
+	Bytes   int64
+	Quicker Way
+	// Trickles is set if it takes the journal whatever the budgets say; see Trickle.
+	Trickles bool
+}
+
+// Way returns the way for a backlog. It is the quicker way, unless that has used up its budget.
+// queued is the number of logs that wait for direct syncs.
 //
 // A request waits for all of its partitions. So on a disk with 500 operations a second, 2,000 small
 // appends that are synced directly stop their producer for four seconds.
-func (s *Scheduler) Way(now time.Time, topic message.TopicID, bytes int64, quicker Way, queued int) Way {
+func (s *Scheduler) Way(now time.Time, l Backlog, queued int) Way {
 	s.advance(now)
 	b := &s.budget
-	isSmall := bytes < b.operationWorth()
+	isSmall := l.Bytes < b.operationWorth()
 	if isSmall && b.usedUp == OperationsLimit {
-		quicker = Journal
+		l.Quicker = Journal
 	}
-	maySync := !isSmall || !b.isQueueFull(queued)
-	if maySync && (quicker == Direct || (!s.IsQuiet(topic) && !b.hasAllowance())) {
+	maySync := !l.Trickles && (!isSmall || !b.isQueueFull(queued))
+	if maySync && (l.Quicker == Direct || (!s.IsQuiet(l.Topic) && !b.hasAllowance())) {
 		return Direct
 	}
-	b.spend(bytes)
+	b.spend(l.Bytes)
 	return Journal
 }
-
-// Journaled counts bytes that take the journal without a choice.
-func (s *Scheduler) Journaled(bytes int64) { s.budget.spend(bytes) }
 
 // LacksBytes reports whether the disk is near its limit if each append is written twice. The
 // journal's rounds are then worth compressing.
@@ -187,9 +194,9 @@ func (s *Scheduler) Hurry(done, due float64) int {
 	case done >= due:
 		s.haste = max(s.haste/2, 1)
 	case due >= 1:
-		s.haste = hasteMax
+		s.haste = HasteMax
 	default:
-		s.haste = min(2*s.haste, hasteMax)
+		s.haste = min(2*s.haste, HasteMax)
 	}
 	if done >= 1 {
 		s.haste = 1
