@@ -129,10 +129,19 @@ func (l *Log) saveEpochs(e epochs) error {
 		return err
 	}
 	b := e.encode()
-	if err := vfs.WriteSmall(f, b, 0); err != nil {
+	size, err := f.Size()
+	if err == nil {
+		err = vfs.WriteSmall(f, b, 0)
+	}
+	if err != nil {
 		return err
 	}
 	l.unsynced.add(&l.epochsFile)
+	// XFS writes a file that has grown before it truncates it. After a failover, that would hold up
+	// the first append of each partition, and the workers of all others.
+	if size < int64(len(b)) {
+		return nil
+	}
 	return f.Truncate(int64(len(b)))
 }
 
