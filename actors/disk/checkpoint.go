@@ -15,25 +15,31 @@ type checkpoint struct {
 	// scheduled is set while the timer of the next checkpoint runs.
 	scheduled bool
 	running   bool
+	// isLate is set if the timer has run out during the last checkpoint.
+	isLate bool
+	turns  turns
 	// urgent leaves out the pauses: the node shuts down, or the ring is nearly full.
 	urgent bool
 	// haste multiplies the size of a group while the checkpoint is behind.
 	haste int
-	// partitions is the length of the queue at the beginning, and journalUsed the journal's size then.
-	partitions  int
-	journalUsed int64
+	// partitions is the length of the queue at the beginning.
+	partitions int
+	// written is by how much the journal has grown since the beginning, and room is how much it may
+	// until the end.
+	written, room int64
 	// awaitsSlice is set while the next write of toWrite waits for the scheduler.
 	awaitsSlice bool
 	// waitsForRound is set while other jobs use the files that are left in the queue.
 	waitsForRound bool
 	// writingMarkers is set while the sync markers of a shutdown are written.
 	writingMarkers bool
-	began          time.Time
+	// savedAt is when the last save began.
+	savedAt time.Time
 	// deadline is when a shutdown stops syncing files; zero if there is no limit.
 	deadline time.Time
 	// failedAt is when a checkpoint could not be saved last.
 	failedAt time.Time
-	// directBytes is the number of bytes that were synced directly since the last checkpoint began.
+	// directBytes is the number of bytes that were synced directly since the last save.
 	directBytes int64
 
 	// queue are the partitions that are still to be synced, flushing those that are being synced.
@@ -71,21 +77,27 @@ const (
 func (d *Disk) scheduleCheckpoint(c stage.Context) {
 	if cp := &d.checkpoint; cp.changed && !cp.scheduled {
 		cp.scheduled = true
-		c.After(d.opts.CheckpointInterval, &checkpointDue{})
+		c.After(d.checkpointInterval(), &checkpointDue{})
 	}
 }
 
 func (d *Disk) checkpointDue(c stage.Context) {
-	d.checkpoint.scheduled = false
+	cp := &d.checkpoint
+	cp.scheduled = false
+	cp.isLate = cp.running && d.takesTurns()
 	d.beginCheckpoint(c)
 }
 
-// checkpointIfDue begins a checkpoint when much was synced directly, or three eighths of the ring
-// are in use. It then has the next three eighths to run in, and they are all that it leaves in use.
+// needsSave reports whether so much was synced directly that the recovery points should be saved.
+func (cp *checkpoint) needsSave(now time.Time) bool {
+	return cp.directBytes > checkpointDirectBytes && now.Sub(cp.savedAt) > checkpointPause
+}
+
+// checkpointIfDue begins a checkpoint when the ring needs one, or much was synced directly.
 func (d *Disk) checkpointIfDue(c stage.Context) {
 	cp := &d.checkpoint
 	d.scheduleCheckpoint(c)
-	cp.urgent = cp.urgent || d.journalUsed*4 > d.journal.Size()*3
+	cp.urgent = cp.urgent || d.journalUsed > d.ringLimit()
 	switch {
 	case cp.running && cp.waitsForRound:
 		cp.waitsForRound = false
@@ -94,20 +106,22 @@ func (d *Disk) checkpointIfDue(c stage.Context) {
 	case !d.shutdownCaller.IsZero() && d.idle():
 		d.beginCheckpoint(c)
 	case c.Now().Sub(cp.failedAt) < diskFullPause: // a failed checkpoint is not repeated at once
-	case d.journalUsed*8 > d.journal.Size()*3 && cp.changed,
-		cp.directBytes > checkpointDirectBytes && c.Now().Sub(cp.began) > checkpointPause:
+	case cp.changed && (cp.isLate || d.ringIsDue()), cp.needsSave(c.Now()) && !d.takesTurns():
 		d.beginCheckpoint(c)
+	case cp.needsSave(c.Now()) && !d.closed: // the many other logs keep their pace
+		cp.running = true
+		d.saveCheckpoint(c)
 	}
 }
 
+// beginCheckpoint takes the logs whose turn it is, or all if the journal's space is needed at once.
 func (d *Disk) beginCheckpoint(c stage.Context) {
 	cp := &d.checkpoint
 	if cp.running || d.journal == nil || d.closed {
 		return
 	}
-	cp.began = c.Now()
 	cp.running = true
-	cp.changed = false
+	cp.isLate = false
 	cp.directBytes = 0
 	cp.queue = cp.queue[:0]
 	for _, p := range d.order {
@@ -115,8 +129,16 @@ func (d *Disk) beginCheckpoint(c stage.Context) {
 			cp.queue = append(cp.queue, p)
 		}
 	}
+	cp.changed = false
+	cp.written = 0
+	cp.room = d.ringLimit() - d.journalUsed
+	if d.takesTurns() && !cp.urgent && !c.Now().Before(d.diskFullUntil) {
+		due := cp.turns.next(cp.queue, d.nextRound)
+		cp.changed = due < len(cp.queue)
+		cp.queue = cp.queue[:due]
+		cp.room = min(cp.room, d.turnBytes())
+	}
 	cp.partitions = len(cp.queue)
-	cp.journalUsed = d.journalUsed
 	d.paceCheckpoint()
 	d.flushNext(c)
 }
@@ -132,6 +154,8 @@ func (d *Disk) saveCheckpoint(c stage.Context) {
 			checkpoint.Partitions = append(checkpoint.Partitions, p.checkpoint)
 		}
 	}
+	d.checkpoint.savedAt = c.Now()
+	d.checkpoint.directBytes = 0
 	files, path, j, markers := c.FS(), d.opts.CheckpointFile, d.journal, d.shutdownMarkers()
 	if len(markers) > 0 {
 		cp := &d.checkpoint
@@ -148,11 +172,12 @@ func (d *Disk) saveCheckpoint(c stage.Context) {
 	})
 }
 
-// checkpointSaved frees the rounds that the journal no longer needs.
+// checkpointSaved frees the rounds that the journal no longer needs. If the save has only
+// interrupted the checkpoint, that goes on.
 func (d *Disk) checkpointSaved(c stage.Context, m *checkpointSaved) {
 	cp := &d.checkpoint
-	cp.running = false
-	cp.urgent = false
+	cp.running = len(cp.queue) > 0
+	cp.urgent = cp.urgent && cp.running
 	d.paceCheckpoint()
 	if cp.writingMarkers {
 		cp.writingMarkers = false
@@ -170,6 +195,10 @@ func (d *Disk) checkpointSaved(c stage.Context, m *checkpointSaved) {
 	}
 	if !d.round.running {
 		d.recycleJournal(c)
+	}
+	if cp.running {
+		d.flushNext(c)
+		return
 	}
 	d.scheduleCheckpoint(c)
 	d.finishShutdown(c, m.err)

@@ -21,12 +21,12 @@ type flushDone struct {
 const (
 	// flushPauseMax limits the pause between two groups of files.
 	flushPauseMax = 250 * time.Millisecond
-	// evenLogs is how many logs a checkpoint syncs in half of its interval, unless it has more or
-	// must hurry. That is 66 a second, which a small disk can spare.
-	evenLogs = 2000
+	// calmPause is the time for each log, unless a checkpoint has too many or must hurry. That makes
+	// 40 logs a second, which a small disk can spare.
+	calmPause = 25 * time.Millisecond
 )
 
-// paceCheckpoint spreads a checkpoint over the time until three quarters of the ring are in use.
+// paceCheckpoint spreads a checkpoint over the time in which the journal fills its room.
 // Commits wait less for small groups of files, but a full ring has them all synced directly.
 func (d *Disk) paceCheckpoint() {
 	cp := &d.checkpoint
@@ -34,8 +34,8 @@ func (d *Disk) paceCheckpoint() {
 	if len(cp.queue) > 0 {
 		done = 1 - float64(len(cp.queue))/float64(cp.partitions)
 	}
-	if room := d.journal.Size()*3/4 - cp.journalUsed; room > 0 && !cp.urgent {
-		due = float64(d.journalUsed-cp.journalUsed) / float64(room)
+	if cp.room > 0 && !cp.urgent {
+		due = float64(cp.written) / float64(cp.room)
 	}
 	cp.haste = d.scheduler.Hurry(done, due)
 }
@@ -51,14 +51,19 @@ func (d *Disk) groupFiles() int {
 	return max(d.parallelMax()*haste*haste/(plan.HasteMax*plan.HasteMax), 1)
 }
 
-// groupPause returns the time until the next group, after one with so many logs. It is at least as
-// long as that one took, so that commits get their share of the disk. It has a limit, because a
-// jump of the clock looks like a long sync, and the journal grows beyond its ring meanwhile.
+// groupPause returns the time until the next group, after one with so many logs. Unless a turn has
+// to end in time, it is at least as long as that one took, so that commits get their share of the
+// disk. It has a limit, because a jump of the clock looks like a long sync, and the journal grows
+// beyond its ring meanwhile.
 func (d *Disk) groupPause(now time.Time, logs int) time.Duration {
 	cp := &d.checkpoint
 	took := now.Sub(cp.groupBegan)
-	turns := d.opts.CheckpointInterval / 2 * time.Duration(logs) / time.Duration(max(cp.partitions, evenLogs))
-	return min(max(took, turns-took), flushPauseMax)
+	eachLog := min(calmPause, d.checkpointInterval()*5/6/time.Duration(max(cp.partitions, 1)))
+	pause := eachLog*time.Duration(logs) - took
+	if !d.takesTurns() {
+		pause = max(pause, took)
+	}
+	return min(max(pause, 0), flushPauseMax)
 }
 
 // flushNext syncs the next handful of files, or saves the checkpoint when there are none left.
@@ -66,6 +71,10 @@ func (d *Disk) flushNext(c stage.Context) {
 	cp := &d.checkpoint
 	if !cp.deadline.IsZero() && c.Now().After(cp.deadline) {
 		cp.queue = nil
+	}
+	if len(cp.queue) > 0 && cp.needsSave(c.Now()) && d.shutdownCaller.IsZero() {
+		d.saveCheckpoint(c) // checkpointSaved goes on
+		return
 	}
 	d.selectFlush()
 	switch {

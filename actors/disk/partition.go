@@ -125,6 +125,8 @@ type partitionRound struct {
 	step  step
 	began time.Time
 	way   plan.Way
+	// trickles is set if the appends keep to the journal and to their log's tail; see plan.Trickle.
+	trickles bool
 	// taken is the number of commits in the round, and answers that of the latest incarnation's.
 	taken, answers int
 	bytes          int64

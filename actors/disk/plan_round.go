@@ -43,6 +43,7 @@ func (d *Disk) chooseWays() {
 		spare -= p.bytes
 	}
 	for _, p := range r.partitions {
+		p.trickles = p.bytes > 0 && p.trickle.Holds() && d.sweeper.tails != nil
 		r.planned = append(r.planned, plan.Partition{Files: len(p.unsyncedFiles), Bytes: p.bytes,
 			Unwritten: max(0, p.unwritten-p.bytes-p.laterBytes), Required: d.requiredWay(p, spare >= 0)})
 	}
@@ -54,7 +55,7 @@ func (d *Disk) chooseWays() {
 		mayUseJournal := p.way == plan.Journal || (spare >= 0 && !p.maybeUnsynced)
 		if mayUseJournal && p.bytes > 0 && !p.flush.isCheckpoint {
 			p.way = d.scheduler.Way(r.began, plan.Backlog{Topic: p.checkpoint.Partition.Topic, Bytes: p.bytes,
-				Quicker: p.way, Trickles: p.trickle.Holds() && d.sweeper.tails != nil}, d.direct.partitions)
+				Quicker: p.way, Trickles: p.trickles}, d.direct.partitions)
 		}
 		if p.way == plan.Direct {
 			r.directBytes += p.bytes
@@ -72,11 +73,19 @@ func (d *Disk) requiredWay(p *partitionState, hasRoom bool) plan.Way {
 	switch {
 	case p.maybeUnsynced:
 		return plan.Direct
+	case !hasRoom && p.trickles && d.mayOutgrowRing():
+		return plan.Journal
 	case !hasRoom:
 	case p.flush.isCheckpoint, isSmall && (d.sweeper.tails != nil || d.direct.partitions > 0):
 		return plan.Journal
 	}
 	return plan.Either
+}
+
+// mayOutgrowRing reports whether slow logs may use the journal although its ring is full, as it can
+// be while a node recovers. Syncs of all their files would hold up the checkpoint that makes room.
+func (d *Disk) mayOutgrowRing() bool {
+	return d.sweeper.tails.AreHeld() && !d.round.began.Before(d.diskFullUntil) && d.journalUsed*2 < d.journal.Size()*3
 }
 
 // requeueForSync moves a partition's commits from the journal's round to a direct round.

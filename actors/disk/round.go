@@ -169,6 +169,7 @@ func (d *Disk) journalDone(c stage.Context, m *journalDone) {
 	d.stats.addRound(took)
 	clear(r.entries)
 	d.nextRound = d.journal.Next()
+	d.checkpoint.written += max(d.journal.Used()-d.journalUsed, 0)
 	d.journalUsed = d.journal.Used()
 	d.releaseJournal(c)
 	if needsSpace {

@@ -151,6 +151,9 @@ func (j *Journal) Used() int64 {
 // Size returns the capacity of the ring in bytes.
 func (j *Journal) Size() int64 { return j.opts.FileBytes * int64(j.opts.Files) }
 
+// FileBytes returns the size of one file of the ring.
+func (j *Journal) FileBytes() int64 { return j.opts.FileBytes }
+
 // Room returns how many bytes of entries (see EntryBytes) the next round may have without a larger
 // ring.
 func (j *Journal) Room() int64 {

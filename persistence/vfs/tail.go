@@ -242,7 +242,7 @@ func (t *tail) closeFile() error {
 func (t *tail) sweep() {
 	t.mu.Lock()
 	over, old := t.sealed || t.sweeps > 0, t.from < t.sweptTo
-	if t.tails.areHeld() {
+	if t.tails.AreHeld() {
 		over, old = t.sealed || t.sweeps >= heldSweeps, false
 	}
 	t.sweeps++

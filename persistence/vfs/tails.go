@@ -100,11 +100,12 @@ func (s *Tails) SetLogsInUse(n int) {
 	}
 }
 
-func (s *Tails) areHeld() bool { return s.logs.Load() > int64(s.opts.FewLogs) }
+// AreHeld reports whether many logs are in use.
+func (s *Tails) AreHeld() bool { return s != nil && s.logs.Load() > int64(s.opts.FewLogs) }
 
 // NeedRoom reports whether held tails should be written back before their memory runs out.
 func (s *Tails) NeedRoom() bool {
-	if s == nil || !s.areHeld() {
+	if !s.AreHeld() {
 		return false
 	}
 	return s.used.Load() > s.opts.Bytes*3/4 && s.logs.Load()*heldChunksMin*s.opts.ChunkBytes <= s.opts.Bytes
@@ -203,7 +204,7 @@ func (w *TailWriter) countAppend(s *Tails, now time.Time) bool {
 		*w = TailWriter{since: now}
 	}
 	w.appends++
-	if s.areHeld() {
+	if s.AreHeld() {
 		return w.appends == 1
 	}
 	return w.appends == s.opts.BusyAppends

@@ -188,18 +188,17 @@ func (s *Scheduler) Next(now time.Time, foregroundWaits, backgroundWaits bool) C
 }
 
 // Hurry follows each step of a checkpoint. It gets the share of its work that is done, and the
-// share that should be. It returns the factor by which the next step should be larger than usual.
+// share that should be. It returns the factor by which the next step should be larger than usual,
+// which doubles with each tenth that the checkpoint is behind.
 func (s *Scheduler) Hurry(done, due float64) int {
-	switch {
-	case done >= due:
-		s.haste = max(s.haste/2, 1)
+	const doubledAfter = 0.1
+	switch behind := due - done; {
+	case behind <= 0, done >= 1:
+		s.haste = 1
 	case due >= 1:
 		s.haste = HasteMax
 	default:
-		s.haste = min(2*s.haste, HasteMax)
-	}
-	if done >= 1 {
-		s.haste = 1
+		s.haste = min(2<<int(behind/doubledAfter), HasteMax)
 	}
 	return s.haste
 }
