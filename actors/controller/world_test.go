@@ -393,6 +393,10 @@ func (h *actorContext) After(d time.Duration, msg any) stage.Timer {
 	return stage.Timer{}
 }
 
+func (h *actorContext) OffloadBacklog(cost time.Duration, work func() any) stage.RequestID {
+	return h.Offload(cost, work)
+}
+
 func (h *actorContext) Offload(_ time.Duration, work func() any) stage.RequestID {
 	h.world.asked++
 	result := envelope{to: h.Self(), answers: h.world.asked, msg: work(), life: h.node.life, work: true}

@@ -345,6 +345,10 @@ func (h *harness) Asker() any { return h.askers[h.current.answers] }
 
 func (h *harness) Link(message.NodeID) stage.LinkState { return stage.LinkState{} }
 
+func (h *harness) OffloadBacklog(cost time.Duration, work func() any) stage.RequestID {
+	return h.Offload(cost, work)
+}
+
 func (h *harness) Offload(_ time.Duration, work func() any) stage.RequestID {
 	h.number++
 	h.mailbox = append(h.mailbox, delivery{what: work(), answers: h.number})

@@ -79,8 +79,16 @@ func (c *mailboxRunner) After(d time.Duration, msg any) Timer {
 }
 
 func (c *mailboxRunner) Offload(cost time.Duration, work func() any) RequestID {
+	return c.offload(laneOf(c), cost, work)
+}
+
+func (c *mailboxRunner) OffloadBacklog(cost time.Duration, work func() any) RequestID {
+	return c.offload(backlogLane, cost, work)
+}
+
+func (c *mailboxRunner) offload(l lane, cost time.Duration, work func() any) RequestID {
 	id := c.addWait(wait{})
-	c.stage.driver.offload(c, id, cost, work)
+	c.stage.driver.offload(job{runner: c, id: id, lane: l, work: work}, cost)
 	return RequestID(id)
 }
 

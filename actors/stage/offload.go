@@ -35,8 +35,21 @@ const (
 	diskLane
 	controllerLane
 	brokerLane
+	// backlogLane has the jobs of Context.OffloadBacklog, of any actor.
+	backlogLane
 	laneCount
 )
+
+// backlogWorkers keep a disk busy, and leave its queue short for the syncs that clients wait for.
+const backlogWorkers = 4
+
+// workers returns how many jobs of the lane run at once, given Options.Offloads.
+func (l lane) workers(offloads int) int {
+	if l == backlogLane {
+		return min(offloads, backlogWorkers)
+	}
+	return offloads
+}
 
 func laneOf(c *mailboxRunner) lane {
 	switch c.address.Kind {
@@ -54,6 +67,7 @@ func laneOf(c *mailboxRunner) lane {
 type job struct {
 	runner *mailboxRunner
 	id     uint64
+	lane   lane
 	work   func() any
 }
 

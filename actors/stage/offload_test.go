@@ -63,3 +63,28 @@ func TestTheNodesOwnActorsDoNotQueueBehindOthers(t *testing.T) {
 		}
 	})
 }
+
+func TestNoJobQueuesBehindABacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewReal(Options{Node: 1, Offloads: 8})
+		defer s.Close()
+		started, finish := make(chan bool, 101), make(chan bool)
+		defer close(finish)
+		work := func() any {
+			started <- true
+			return <-finish
+		}
+		s.Spawn(at(1), receiver(func(c Context) {
+			if c.Message() == "work" {
+				for range 100 {
+					c.OffloadBacklog(0, work)
+				}
+				c.Offload(0, work)
+			}
+		}))
+		s.Send(at(1), "work")
+		if synctest.Wait(); len(started) != backlogWorkers+1 {
+			t.Errorf("%d jobs have started", len(started))
+		}
+	})
+}

@@ -13,7 +13,7 @@ func NewReal(o Options) *Real {
 	o = o.withDefaults()
 	d := &realDriver{start: time.Now(), pool: newPool(o.Workers)}
 	for l := range d.jobs {
-		d.jobs[l] = newOffloadPool(o.Offloads)
+		d.jobs[l] = newOffloadPool(lane(l).workers(o.Offloads))
 		d.jobs[l].runInline = d.runInline
 	}
 	return &Real{actorSystem: newActorSystem(o, d, newProtoSystem(o.Log)), driver: d}
@@ -67,9 +67,7 @@ func (d *realDriver) cancelAlarm(c *mailboxRunner) {
 	}
 }
 
-func (d *realDriver) offload(c *mailboxRunner, id uint64, _ time.Duration, work func() any) {
-	d.jobs[laneOf(c)].put(job{runner: c, id: id, work: work})
-}
+func (d *realDriver) offload(w job, _ time.Duration) { d.jobs[w.lane].put(w) }
 
 func (d *realDriver) awaitStopped(ended <-chan struct{}, n int) {
 	for range n {

@@ -15,13 +15,13 @@ const (
 // It changes nothing while workers and offloaded jobs make progress. If none has since the last
 // call, all are blocked: ready actors and waiting jobs then get goroutines of their own.
 //
-// Partitions and the jobs of the common lane get them only after hangCalls such calls. On a disk
-// that is merely busy, a thousand more reads at once would make each call wait for 20 seconds.
+// Partitions and their jobs get them only after hangCalls such calls. On a disk that is
+// merely busy, a thousand more reads at once would make each call wait for 20 seconds.
 func (r *Real) Relieve(stalled bool) {
 	r.driver.pool.relieve(stalled)
 	for l, jobs := range r.driver.jobs {
 		patience := 1
-		if lane(l) == commonLane {
+		if lane(l) == commonLane || lane(l) == backlogLane {
 			patience = hangCalls
 		}
 		jobs.relieve(stalled, patience)

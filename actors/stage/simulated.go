@@ -172,16 +172,15 @@ func (d *simDriver) readyAfter(c *mailboxRunner, delay time.Duration) {
 	d.After(delay, func() { d.makeReadyAgain(c) })
 }
 
-func (d *simDriver) offload(c *mailboxRunner, id uint64, cost time.Duration, work func() any) {
-	l := laneOf(c)
-	d.waiting[l] = append(d.waiting[l], offloadedJob{job: job{runner: c, id: id, work: work}, cost: cost})
-	d.startOffloads(l)
+func (d *simDriver) offload(w job, cost time.Duration) {
+	d.waiting[w.lane] = append(d.waiting[w.lane], offloadedJob{job: w, cost: cost})
+	d.startOffloads(w.lane)
 }
 
 // startOffloads starts waiting jobs while there is room. Each one takes effect at its beginning or
 // at its end, at random.
 func (d *simDriver) startOffloads(l lane) {
-	for d.running[l] < d.max && len(d.waiting[l]) > 0 {
+	for d.running[l] < l.workers(d.max) && len(d.waiting[l]) > 0 {
 		w := d.waiting[l][0]
 		d.waiting[l][0] = offloadedJob{}
 		d.waiting[l] = d.waiting[l][1:]
@@ -269,9 +268,9 @@ func (d *simDriver) finish(u *startedJob) {
 	}
 	u.done = true
 	d.started = slices.DeleteFunc(d.started, func(o *startedJob) bool { return o == u })
-	d.running[laneOf(u.runner)]--
+	d.running[u.lane]--
 	u.runner.enqueue(u.result, nil)
-	d.startOffloads(laneOf(u.runner))
+	d.startOffloads(u.lane)
 }
 
 // diskDelay returns how long the disk has made its callers wait since the last call.

@@ -122,6 +122,9 @@ type Context interface {
 	// A bounded number of offloads runs at once, and the rest wait in order. cost is how long work
 	// is expected to take: the simulated stage lets so much virtual time pass.
 	Offload(cost time.Duration, work func() any) RequestID
+	// OffloadBacklog is Offload for work that comes in thousands at once, and that no client waits
+	// for. Only a few such jobs run at a time, and no other job waits for them.
+	OffloadBacklog(cost time.Duration, work func() any) RequestID
 	// Now is the stage's clock.
 	Now() time.Time
 	// Link is the state of the connection to another node. It is zero for this node, and if nothing

@@ -47,7 +47,7 @@ type driver interface {
 	// cancelAlarm cancels the actor's alarm.
 	cancelAlarm(c *mailboxRunner)
 	// offload runs the work and posts its result.
-	offload(c *mailboxRunner, id uint64, cost time.Duration, work func() any)
+	offload(w job, cost time.Duration)
 	// awaitStopped returns when n values have been received from ended.
 	awaitStopped(ended <-chan struct{}, n int)
 }

@@ -455,6 +455,10 @@ func (h *harness) Ask(to message.Address, what any, patience time.Duration) stag
 
 func (h *harness) Link(message.NodeID) stage.LinkState { return h.link }
 
+func (h *harness) OffloadBacklog(cost time.Duration, work func() any) stage.RequestID {
+	return h.Offload(cost, work)
+}
+
 func (h *harness) Offload(_ time.Duration, work func() any) stage.RequestID {
 	h.number++
 	h.inbox = append(h.inbox, delivery{what: work(), answers: h.number})

@@ -189,6 +189,10 @@ func (a *Actor) After(d time.Duration, msg any) stage.Timer {
 	return stage.Timer{}
 }
 
+func (a *Actor) OffloadBacklog(cost time.Duration, work func() any) stage.RequestID {
+	return a.Offload(cost, work)
+}
+
 func (a *Actor) Offload(_ time.Duration, work func() any) stage.RequestID {
 	a.last++
 	a.Work = append(a.Work, Work{a.last, work})
