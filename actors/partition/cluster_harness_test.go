@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/disk"
 	"github.com/troupe-broker/troupe/actors/message"
+	"github.com/troupe-broker/troupe/actors/message/restart"
 	"github.com/troupe-broker/troupe/actors/stage"
 	"github.com/troupe-broker/troupe/persistence/bufpool"
 	"github.com/troupe-broker/troupe/persistence/logview"
@@ -32,6 +33,8 @@ type cluster struct {
 
 	// metadata has further records for the image of each node.
 	metadata []message.MetadataRecord
+	// restarted, if set, has the ledgers of the nodes that start from now on, as after a restart.
+	restarted *restart.Node
 	// rests is the option of that name.
 	rests bool
 	// delay is how long a message takes from one node to another.
@@ -167,8 +170,10 @@ func (w *cluster) startNode(m *member) {
 	if w.rests {
 		w.world.RunFor(time.Millisecond)
 	}
-	m.stage.Spawn(message.PartitionAt(m.id, here), New(Options{ID: here, Leadership: w.copyLeadership(), LagMax: w.lagMax,
-		FetchMaxBytes: w.fetchBytes, MemoryBytes: w.memoryBytes, Ledger: m.ledger, Rests: w.rests}))
+	leadership := w.copyLeadership()
+	leadership.FromDisk = leadership.FromDisk || w.restarted != nil
+	m.stage.Spawn(message.PartitionAt(m.id, here), New(Options{ID: here, Leadership: leadership, LagMax: w.lagMax,
+		FetchMaxBytes: w.fetchBytes, MemoryBytes: w.memoryBytes, Ledger: m.ledger, Rests: w.rests, Restart: w.restarted}))
 }
 
 // fakeBroker forwards to the fake controller, and has the node's quota for throttled replication.

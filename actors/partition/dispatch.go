@@ -82,6 +82,8 @@ func (p *Partition) dispatch(c stage.Context) {
 		if p.phase == open {
 			p.commits.flush(c, p.localLog())
 		}
+	case *checkRejoin:
+		p.fetcher.rejoining.Clear()
 	case *retryOpen:
 		p.retryOpen(c)
 	case *checkDirty, *message.MessagesDeleted, *message.Compact, *stepped, *continuePass, *swapped,

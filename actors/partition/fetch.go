@@ -50,7 +50,7 @@ func (p *Partition) leaderAddress() message.Address {
 }
 
 func (p *Partition) fetchRequest() *message.ReplicaFetch {
-	return p.replica.FetchRequest(p.log.LastEpoch(), p.log.Start(), p.carried.FetchMaxBytes)
+	return p.carried.rejoin.withhold(p.replica.FetchRequest(p.log.LastEpoch(), p.log.Start(), p.carried.FetchMaxBytes))
 }
 
 // reportSynced reports the synced end and the log start to the leader with the next fetch. If the

@@ -36,6 +36,7 @@ type fetcher struct {
 	request    pendingAsk    // the fetch that the leader has
 	backoff    time.Duration // the last pause
 	refetch    stage.Once    // ends that pause
+	rejoining  stage.Once    // sends checkRejoin
 	quotaBytes int32         // granted for this fetch; 0: not throttled
 	// The last records arrived at recordsAt, and the disk last had all commits at syncedAt.
 	recordsAt, syncedAt time.Time

@@ -36,6 +36,7 @@ type followers struct {
 	isrCheck    stage.Timer   // stops that timer
 	isrBackoff  time.Duration // the last pause before a proposal was repeated
 	isrRefusals uint8         // counts the refusals since a proposal was granted
+	catchUp     catchUp
 }
 
 // followerFetch is a follower's fetch that has no answer yet.
@@ -188,7 +189,7 @@ func (p *Partition) readForFollower(c stage.Context, q *followerFetch, quotaByte
 	admitted := q.ahead ||
 		p.copies.followers.admit(from.Address.Node, q.message, p.log, p.replica.HighWatermark(), c.Now())
 	now, sendsArrival := c.Now(), !q.ahead && hasLevel8(c)
-	c.Offload(readCost, func() any {
+	work := func() any {
 		if !admitted {
 			return &followerRead{from: from, quotaBytes: quotaBytes, err: errMissedTombstones}
 		}
@@ -198,7 +199,12 @@ func (p *Partition) readForFollower(c stage.Context, q *followerFetch, quotaByte
 			read.arrivedBy = arrivalOfOld(v, record.Batch(read.raw).BaseOffset(), now)
 		}
 		return read
-	})
+	}
+	if !slices.Contains(p.replica.Leadership().ISR, q.node()) && p.followers.catchUp.readsBacklog(at, p.log.End(), now) {
+		c.OffloadBacklog(readCost, work)
+	} else {
+		c.Offload(readCost, work)
+	}
 }
 
 // serveWithQuota reads records for one throttled follower.

@@ -75,6 +75,7 @@ func (p *Partition) recoveryReceived(c stage.Context, m *message.Recovered) {
 	default:
 		p.carried.suspect = p.carried.suspect || m.Suspect
 		m.Suspect = p.carried.suspect
+		p.carried.rejoin.isInUse = p.carried.rejoin.isInUse || len(m.Entries) > 0
 		p.recovered = *m
 		p.phase = closed
 		p.waitingRequests = slices.DeleteFunc(p.waitingRequests, func(r request) bool { return !p.worthOpening(c, r) })

@@ -42,6 +42,7 @@ func (t *openTurn) end(c stage.Context, shared *carried) {
 func (k *carried) noteLag(c stage.Context, leaderHighWatermark, end int64) {
 	if lag := leaderHighWatermark - end; k.unproven && lag > 0 && lag < k.leastLag {
 		k.leastLag = lag
+		k.rejoin.isInUse = true
 		k.Restart.Recovery.Progressed(c.Now())
 	}
 }

@@ -71,6 +71,7 @@ func New(o Options) func() stage.Actor {
 	shared.memory = memory{limit: shared.MemoryBytes, ledger: shared.Ledger}
 	shared.producers.ledger = o.Producers
 	shared.leastLag = math.MaxInt64
+	shared.rejoin.isPending = shared.unproven
 	return func() stage.Actor { return &Partition{carried: shared, activity: new(activity)} }
 }
 
@@ -90,6 +91,7 @@ type carried struct {
 	budgetReserve usage.BudgetReserve
 	// leastLag is the fewest records that this follower has lacked while it was unproven.
 	leastLag int64
+	rejoin   rejoin
 	// suspect: a sync has failed, and none of this log has succeeded since.
 	suspect     bool
 	proposedISR *message.NewISR // the last proposal

@@ -190,6 +190,9 @@ func (p *Partition) Receive(c stage.Context) {
 	if p.carried.unproven {
 		p.advanceComparison(c)
 	}
+	if p.carried.rejoin.isPending {
+		p.advanceRejoin(c)
+	}
 	p.carried.memory.count(c.Self().Node, p.followers.fetches, p.fetchBuffers.bytes)
 	scanBytes := int64(0)
 	if p.phase == open {

@@ -28,6 +28,9 @@ type Recovery struct {
 	queue []ids.PartitionID
 	// progressAt is the time of the last progress.
 	progressAt time.Time
+	// behind counts the followers that have not caught up since the start, which was at startedAt.
+	behind    int
+	startedAt time.Time
 }
 
 // BeginOpen reports whether it is the log's turn. If not, the log waits until an EndOpen returns
@@ -97,4 +100,32 @@ func (r *Recovery) IsRunning(now time.Time) bool {
 		}
 	}
 	return now.Sub(r.progressAt).Abs() < progressLasts // the clock may have been set back
+}
+
+// A node is crowded while more followers are behind than crowdTurns times the logs that it opens at
+// once. That ends after crowdLasts: what is left then is bulk, which the disk takes in slices.
+const (
+	crowdTurns = 4
+	crowdLasts = 2 * time.Minute
+)
+
+// SetBehind counts a follower that is behind, or no longer counts it.
+func (r *Recovery) SetBehind(isBehind bool, now time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.startedAt.IsZero() {
+		r.startedAt = now
+	}
+	if isBehind {
+		r.behind++
+	} else {
+		r.behind--
+	}
+}
+
+// IsCrowded reports whether so many followers are behind that their work holds up the others.
+func (r *Recovery) IsCrowded(now time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.behind > crowdTurns*r.opensMax && now.Sub(r.startedAt).Abs() < crowdLasts
 }

@@ -227,6 +227,9 @@ func (r *Replica) setLeadership(leadership *message.Leadership, now time.Time) {
 
 // Opened reports that the log was opened and ends at end. Everything below synced is known to be
 // durable. Followers could not fetch before, so they count as caught up now.
+//
+// The caller commits the rest at once. The disk keeps the order of commits, so later appends may
+// take the journal. Otherwise each sync of a busy log would be followed by another.
 func (r *Replica) Opened(end, synced int64, now time.Time) Effects {
 	if r.openedEnd == math.MaxInt64 {
 		r.epochStart = end
@@ -234,9 +237,6 @@ func (r *Replica) Opened(end, synced int64, now time.Time) Effects {
 	r.end = end
 	r.openedEnd = end
 	r.synced = min(synced, end)
-	if r.synced < end {
-		r.unjournaledEnd = end
-	}
 	for i := range r.followers {
 		r.followers[i].caughtUpAt = now
 		r.followers[i].targetAt = now
