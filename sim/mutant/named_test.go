@@ -54,6 +54,12 @@ var hiddenBugs = []struct {
 		`if BUG { return ACLVersion{i.acls, blocks{}} }; return ACLVersion{i.acls, i.blocks}`}},
 	{"rest-unwoken", "TestALostWakeIsRepeated", edit{"actors/partition/rest.go",
 		`p.replica.EndRest()`, `if !BUG { p.replica.EndRest() }`}},
+	{"follower-stays-out", "TestAFollowerStaysOutWhileItsNodeIsCrowded", edit{"actors/partition/rejoin.go",
+		`} else if stayedOut &&`, `} else if !BUG && stayedOut &&`}},
+	{"needed-follower-stays-out", "TestAFollowerStaysOutWhileItsNodeIsCrowded", edit{"actors/partition/rejoin.go",
+		`&& isSpare(r) &&`, `&& (isSpare(r) || BUG && !r.InSync()) &&`}},
+	{"turn-leaves-overdue-log", "TestEachLogHasItsTurnInTime", edit{"actors/disk/turns.go",
+		`copy(t[:], t[1:])`, `copy(t[:], t[1:]); if BUG { overdue = 0 }`}},
 }
 
 func TestNamedTestsFindTheirBugs(t *testing.T) {

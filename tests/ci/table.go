@@ -361,6 +361,7 @@ func simulatorJobs() []*job {
 			job{name: "lasting", script: sim + "--lasting --seeds " + amount("60", "2000")},
 			job{name: "swarm", script: sim + "--swarm --seeds " + amount("100", "2000")},
 			job{name: "migration", script: sim + "--migration --seeds " + amount("20", "500")},
+			job{name: "greedy", script: sim + "--greedy --seeds " + amount("24", "2000")},
 			job{name: "stories", packages: "sim/story"},
 			job{name: "stored", packages: "sim"}),
 		inParts(6, job{name: "bugs", script: sim + "--mutants --part %d --parts %d", watches: broker + "sim",
