@@ -49,7 +49,7 @@ func (p *Partition) isIdle() bool {
 		p.watchers.len() == 0 && len(p.txnVerifications) == 0 && len(p.deletions) == 0 && p.acks.len() == 0 &&
 		p.commits.answered == p.commits.sent && !p.advanceScheduled && !p.replica.Resigned() && !p.mustFetch() && !p.followers.busy() &&
 		!p.isrRequest.IsOpen() && p.serveQuota.idle() && p.repairs.idle() && p.compaction.idle() &&
-		p.replica.HighWatermark() == p.log.End()
+		p.replica.HighWatermark() == p.log.End() && !p.carried.rejoin.staysOut
 }
 
 // retireLog closes the log, except for what its views need.

@@ -20,6 +20,7 @@ type rejoin struct {
 	isInUse bool
 	// isBehind is its entry in the node's ledger.
 	isBehind bool
+	// staysOut keeps the log open, for the report that the leader is owed at the end.
 	staysOut bool
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/restart"
 )
 
@@ -23,7 +24,7 @@ func TestAFollowerStaysOutWhileItsNodeIsCrowded(t *testing.T) {
 		"two minutes pass": func(w *cluster) { w.world.RunFor(2 * time.Minute) },
 	} {
 		for seed := range uint64(10) {
-			w := newCluster(t, seed, 3)
+			w := newClusterWith(t, seed, 3, func(w *cluster) { w.rests = seed%2 == 0 })
 			w.appendAcked(3)
 			w.kill(w.nodes[2])
 			w.fence()
@@ -34,12 +35,16 @@ func TestAFollowerStaysOutWhileItsNodeIsCrowded(t *testing.T) {
 			}
 			w.restart(w.nodes[2])
 			w.appendAcked(10)
-			w.world.RunFor(5 * time.Second)
+			for range 5 { // the replicas become idle
+				for _, m := range w.nodes {
+					m.stage.Send(message.PartitionAt(m.id, here), &message.Sweep{})
+				}
+				w.world.RunFor(time.Second)
+			}
 			_, copied := w.read(w.nodes[2])
-			_, led := w.read(w.nodes[0])
-			if slices.Contains(w.leadership.ISR, 3) || copied.SyncedEnd != led.LogEnd {
+			if slices.Contains(w.leadership.ISR, 3) || copied.SyncedEnd != int64(w.next) {
 				t.Errorf("seed %d: the ISR is %v, and %d of %d records are copied",
-					seed, w.leadership.ISR, copied.SyncedEnd, led.LogEnd)
+					seed, w.leadership.ISR, copied.SyncedEnd, w.next)
 			}
 			end(w)
 			w.world.RunFor(time.Second)

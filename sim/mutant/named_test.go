@@ -58,6 +58,8 @@ var hiddenBugs = []struct {
 		`} else if stayedOut &&`, `} else if !BUG && stayedOut &&`}},
 	{"needed-follower-stays-out", "TestAFollowerStaysOutWhileItsNodeIsCrowded", edit{"actors/partition/rejoin.go",
 		`&& isSpare(r) &&`, `&& (isSpare(r) || BUG && !r.InSync()) &&`}},
+	{"closed-follower-stays-out", "TestAFollowerStaysOutWhileItsNodeIsCrowded", edit{"actors/partition/idle.go",
+		`&& !p.carried.rejoin.staysOut`, `&& (BUG || !p.carried.rejoin.staysOut)`}},
 	{"turn-leaves-overdue-log", "TestEachLogHasItsTurnInTime", edit{"actors/disk/turns.go",
 		`copy(t[:], t[1:])`, `copy(t[:], t[1:]); if BUG { overdue = 0 }`}},
 }
