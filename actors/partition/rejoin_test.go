@@ -17,6 +17,12 @@ func TestAFollowerStaysOutWhileItsNodeIsCrowded(t *testing.T) {
 				w.restarted.Recovery.SetBehind(false, w.world.Now())
 			}
 		},
+		"a few others never catch up": func(w *cluster) {
+			for range others - 3 {
+				w.restarted.Recovery.SetBehind(false, w.world.Now())
+			}
+			w.world.RunFor(5 * time.Second)
+		},
 		"the ISR needs it": func(w *cluster) {
 			w.kill(w.nodes[1])
 			w.fence()

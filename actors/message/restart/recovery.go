@@ -31,6 +31,8 @@ type Recovery struct {
 	// behind counts the followers that have not caught up since the start, which was at startedAt.
 	behind    int
 	startedAt time.Time
+	// crowdedAt is when they were last many.
+	crowdedAt time.Time
 }
 
 // BeginOpen reports whether it is the log's turn. If not, the log waits until an EndOpen returns
@@ -103,10 +105,12 @@ func (r *Recovery) IsRunning(now time.Time) bool {
 }
 
 // A node is crowded while more followers are behind than crowdTurns times the logs that it opens at
-// once. That ends after crowdLasts: what is left then is bulk, which the disk takes in slices.
+// once, and for up to crowdLingers until the last of them have caught up. That ends after
+// crowdLasts: what is left then is bulk, which the disk takes in slices.
 const (
-	crowdTurns = 4
-	crowdLasts = 2 * time.Minute
+	crowdTurns   = 4
+	crowdLingers = 5 * time.Second
+	crowdLasts   = 2 * time.Minute
 )
 
 // SetBehind counts a follower that is behind, or no longer counts it.
@@ -115,6 +119,9 @@ func (r *Recovery) SetBehind(isBehind bool, now time.Time) {
 	defer r.mu.Unlock()
 	if r.startedAt.IsZero() {
 		r.startedAt = now
+	}
+	if r.hasMany() {
+		r.crowdedAt = now
 	}
 	if isBehind {
 		r.behind++
@@ -127,5 +134,8 @@ func (r *Recovery) SetBehind(isBehind bool, now time.Time) {
 func (r *Recovery) IsCrowded(now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.behind > crowdTurns*r.opensMax && now.Sub(r.startedAt).Abs() < crowdLasts
+	lingers := r.behind > 0 && now.Sub(r.crowdedAt).Abs() < crowdLingers
+	return (r.hasMany() || lingers) && now.Sub(r.startedAt).Abs() < crowdLasts
 }
+
+func (r *Recovery) hasMany() bool { return r.behind > crowdTurns*r.opensMax }
