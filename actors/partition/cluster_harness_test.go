@@ -173,7 +173,8 @@ func (w *cluster) startNode(m *member) {
 	leadership := w.copyLeadership()
 	leadership.FromDisk = leadership.FromDisk || w.restarted != nil
 	m.stage.Spawn(message.PartitionAt(m.id, here), New(Options{ID: here, Leadership: leadership, LagMax: w.lagMax,
-		FetchMaxBytes: w.fetchBytes, MemoryBytes: w.memoryBytes, Ledger: m.ledger, Rests: w.rests, Restart: w.restarted}))
+		FetchMaxBytes: w.fetchBytes, MemoryBytes: w.memoryBytes, Ledger: m.ledger, Rests: w.rests,
+		Restart: w.restarted}))
 }
 
 // fakeBroker forwards to the fake controller, and has the node's quota for throttled replication.

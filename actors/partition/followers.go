@@ -200,7 +200,8 @@ func (p *Partition) readForFollower(c stage.Context, q *followerFetch, quotaByte
 		}
 		return read
 	}
-	if !slices.Contains(p.replica.Leadership().ISR, q.node()) && p.followers.catchUp.readsBacklog(at, p.log.End(), now) {
+	isInSync := slices.Contains(p.replica.Leadership().ISR, q.node())
+	if !isInSync && p.followers.catchUp.readsBacklog(at, p.log.End(), now) {
 		c.OffloadBacklog(readCost, work)
 	} else {
 		c.Offload(readCost, work)

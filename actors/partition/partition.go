@@ -190,8 +190,8 @@ func (p *Partition) Receive(c stage.Context) {
 	if p.carried.unproven {
 		p.advanceComparison(c)
 	}
-	if p.carried.rejoin.isPending {
-		p.advanceRejoin(c)
+	if j := &p.carried.rejoin; j.isPending && j.advance(c, p.localLog(), &p.replica, &p.commits, &p.fetcher.rejoining) {
+		p.reportSynced(c)
 	}
 	p.carried.memory.count(c.Self().Node, p.followers.fetches, p.fetchBuffers.bytes)
 	scanBytes := int64(0)

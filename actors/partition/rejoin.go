@@ -29,23 +29,23 @@ type checkRejoin struct{}
 
 const rejoinPause = 500 * time.Millisecond
 
-// advanceRejoin follows each message while the rejoin is pending.
-func (p *Partition) advanceRejoin(c stage.Context) {
-	j, r, node := &p.carried.rejoin, &p.replica, &p.carried.Restart.Recovery
+// advance follows each message while the rejoin is pending. It returns true if the follower may
+// join from now on, and has to report that.
+func (j *rejoin) advance(c stage.Context, l localLog, r *replica.Replica, k *commits, timer *stage.Once) bool {
+	node := &l.carried.Restart.Recovery
 	_, stops := c.Message().(*stage.Stopping)
-	follows := r.Follows() && p.phase != deleting && !stops
-	if isBehind := follows && (r.Unproven() || (j.isBehind && p.commits.pending())); isBehind != j.isBehind {
+	follows := r.Follows() && !stops
+	if isBehind := follows && (r.Unproven() || (j.isBehind && k.pending())); isBehind != j.isBehind {
 		j.isBehind = isBehind
 		node.SetBehind(isBehind, c.Now())
 	}
 	stayedOut := j.staysOut
-	j.staysOut = follows && p.phase == open && j.isInUse && isSpare(r) && node.IsCrowded(c.Now())
+	j.staysOut = follows && l.open && j.isInUse && isSpare(r) && node.IsCrowded(c.Now())
 	j.isPending = r.Unproven() || j.isBehind || j.staysOut
 	if j.staysOut {
-		p.fetcher.rejoining.Set(c, rejoinPause, &checkRejoin{})
-	} else if stayedOut && follows && p.phase == open {
-		p.reportSynced(c)
+		timer.Set(c, rejoinPause, &checkRejoin{})
 	}
+	return stayedOut && !j.staysOut && follows && l.open
 }
 
 // isSpare reports whether writes go on without a follower, and still have two copies.

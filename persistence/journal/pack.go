@@ -12,7 +12,7 @@ const (
 	// packedBytesMax is the largest batch that is compressed. It bounds what a damaged entry can make
 	// a reader allocate.
 	packedBytesMax = 1 << 20
-	// blocksBytesMax bounds the memory for the compressed batches of a round. The rest stay as they are.
+	// blocksBytesMax bounds the memory for the compressed batches of a round. The rest stay whole.
 	blocksBytesMax = 4 << 20
 )
 

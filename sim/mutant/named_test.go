@@ -55,7 +55,7 @@ var hiddenBugs = []struct {
 	{"rest-unwoken", "TestALostWakeIsRepeated", edit{"actors/partition/rest.go",
 		`p.replica.EndRest()`, `if !BUG { p.replica.EndRest() }`}},
 	{"follower-stays-out", "TestAFollowerStaysOutWhileItsNodeIsCrowded", edit{"actors/partition/rejoin.go",
-		`} else if stayedOut &&`, `} else if !BUG && stayedOut &&`}},
+		`return stayedOut &&`, `return !BUG && stayedOut &&`}},
 	{"needed-follower-stays-out", "TestAFollowerStaysOutWhileItsNodeIsCrowded", edit{"actors/partition/rejoin.go",
 		`&& isSpare(r) &&`, `&& (isSpare(r) || BUG && !r.InSync()) &&`}},
 	{"closed-follower-stays-out", "TestAFollowerStaysOutWhileItsNodeIsCrowded", edit{"actors/partition/idle.go",

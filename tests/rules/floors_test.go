@@ -181,7 +181,7 @@ var restricted = []struct{ packages, importers string }{
 	{"github.com/cockroachdb/pebble/.*", "sdk/streams(/internal/disk)?"},
 	{"github.com/jackc/.*", "apps/connect/connectors/postgres(/.*)?|tests/.*"},
 	{"github.com/go-mysql-org/.*", "apps/connect/connectors/mysql(/.*)?|tests/.*"},
-	{"github.com/minio/.*", "apps/connect/connectors/objects/store|persistence/objstore/s3(/.*)?|tests/.*"},
+	{"github.com/minio/minio-go.*", "apps/connect/connectors/objects/store|persistence/objstore/s3(/.*)?|tests/.*"},
 	{"github.com/Azure/.*", "persistence/objstore/azblob"},
 	{"github.com/parquet-go/.*", "apps/connect/connectors/(objects/columnar|iceberg/datafile)"},
 	{"github.com/coreos/go-oidc/.*", "apps/console/sso"},

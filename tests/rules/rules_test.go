@@ -4,7 +4,6 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"strings"
 	"testing"
 )
 
@@ -65,7 +64,7 @@ func offloadedWork(f *ast.FuncDecl) (work []ast.Expr) {
 		if !ok {
 			return true
 		}
-		if s, ok := call.Fun.(*ast.SelectorExpr); ok && strings.HasPrefix(s.Sel.Name, "Offload") && len(call.Args)%2 == 0 {
+		if s, ok := call.Fun.(*ast.SelectorExpr); ok && (s.Sel.Name == "Offload" || s.Sel.Name == "OffloadBacklog") {
 			work = append(work, call.Args[len(call.Args)/2]) // (cost, work) or (c, cost, work, then)
 		}
 		return true
