@@ -40,7 +40,7 @@ func deletedSettings(r *Request, t *image.Topic) map[string]string {
 	if !r.viewer().may(kmsg.ACLOperationDescribeConfigs, kmsg.ACLResourceTypeTopic, t.Deletion().Name) {
 		return nil
 	}
-	least := r.Image.MinInSync(t, &t.Partitions[0], r.Layers())
+	least := r.Image.MinInSync(t, strictestPartition(t), r.Layers())
 	return map[string]string{"min.insync.replicas": fmt.Sprint(least.Replicas),
 		setting.MinInsyncRacks: fmt.Sprint(least.Racks)}
 }

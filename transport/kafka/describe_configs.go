@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe-broker/troupe/actors/broker/image"
 	"github.com/troupe-broker/troupe/actors/message"
 	"github.com/troupe-broker/troupe/actors/message/setting"
 	"github.com/troupe-broker/troupe/actors/stage"
@@ -124,10 +125,21 @@ func describeResource(r *Request, of message.Resource) ([]setting.Resolved, mess
 	return nil, message.Problem{Code: message.InvalidRequest, Message: fmt.Sprintf("Unsupported resource type: %d", of.Kind)}
 }
 
+// strictestPartition returns the partition whose defaults stand for a topic's. Those depend on the
+// number of replicas, and no tool may take a stop for safe by a minimum that is too low.
+func strictestPartition(t *image.Topic) *image.Partition {
+	for i := range t.Partitions {
+		if p := &t.Partitions[i]; p.ReplicationFactor() >= setting.DefaultReplicas {
+			return p
+		}
+	}
+	return &t.Partitions[0]
+}
+
 func effectiveSettings(r *Request, scope setting.Scope, of message.Resource) []setting.Resolved {
 	layers, overrides := r.Layers(), r.Image.Config(of.Kind, of.Name)
 	if t := r.Image.Topic(of.Name); scope == setting.OfTopic && len(t.Partitions) > 0 {
-		layers = layers.ForReplicas(t.Partitions[0].ReplicationFactor())
+		layers = layers.ForReplicas(strictestPartition(t).ReplicationFactor())
 	}
 	all := make([]setting.Resolved, 0, 64)
 	for _, s := range setting.All(scope) {
