@@ -128,7 +128,7 @@ func (n *Node) canHandOver() bool {
 		return false
 	}
 	d, ok := ask(n.stage, message.ControllerAt(n.config.ID), &message.DescribeQuorum{}, describeQuorumTimeout).(*message.QuorumDescribed)
-	return !ok || describeMissing(d.Voters, append(n.peers.Peers(), n.config.ID)) == ""
+	return !ok || describeMissing(d.Voters, append(n.peers.Peers(), n.config.ID), false) == ""
 }
 
 // peerCheckInterval is the time between two checks whether enough nodes are left.

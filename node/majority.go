@@ -15,6 +15,7 @@ import (
 const describeQuorumTimeout = 250 * time.Millisecond
 
 // missingMajority names the voters that this node does not reach, if the others are no majority.
+// During a start it names any that are missing, since one that is reached may have lost its data.
 // Otherwise it returns the empty string.
 func (n *Node) missingMajority() string {
 	s := n.published.Load()
@@ -26,7 +27,7 @@ func (n *Node) missingMajority() string {
 	select {
 	case a := <-answer:
 		if d, ok := a.(*message.QuorumDescribed); ok && d.Leader == message.NoNode && n.peers != nil {
-			return describeMissing(d.Voters, append(n.peers.Peers(), s.Node()))
+			return describeMissing(d.Voters, append(n.peers.Peers(), s.Node()), n.currentImage() == nil)
 		}
 	case <-n.closed:
 	}
@@ -57,7 +58,7 @@ func (v *voidLease) covers(img *image.Image) bool {
 	return end != nil && !end.IsZero() && end.Equal(img.LeaseEnd)
 }
 
-func describeMissing(voters []message.QuorumMember, reached []message.NodeID) string {
+func describeMissing(voters []message.QuorumMember, reached []message.NodeID, isStarting bool) string {
 	var missing []message.NodeID
 	for _, v := range voters {
 		if !slices.Contains(reached, v.Node) {
@@ -67,9 +68,13 @@ func describeMissing(voters []message.QuorumMember, reached []message.NodeID) st
 	if len(voters) == 0 && len(reached) == 1 {
 		return "no other node of the cluster is reached"
 	}
-	if len(voters) == 0 || 2*len(missing) < len(voters) {
-		return ""
-	}
 	slices.Sort(missing)
-	return fmt.Sprintf("%d of %d voters are missing: %s", len(missing), len(voters), image.NodeNames(missing))
+	switch {
+	case len(missing) > 0 && 2*len(missing) >= len(voters):
+		return fmt.Sprintf("%d of %d voters are missing: %s", len(missing), len(voters), image.NodeNames(missing))
+	case len(missing) > 0 && isStarting:
+		return fmt.Sprintf("no controller is elected without %s, and a voter that has lost its data does not count",
+			image.NodeNames(missing))
+	}
+	return ""
 }
