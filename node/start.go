@@ -197,7 +197,7 @@ func (n *Node) start() error {
 		}
 	}
 	n.spawnActors(cluster)
-	if err := n.awaitReady(); err != nil {
+	if err := n.awaitReady(cluster); err != nil {
 		return err
 	}
 	if err := n.awaitFounders(cluster); err != nil {
@@ -501,7 +501,10 @@ const (
 
 // awaitReady returns when the broker is registered and its partitions serve, or when that has
 // become impossible. It waits without a limit while the cluster is below the floor.
-func (n *Node) awaitReady() error {
+//
+// A start can take ten seconds on a small disk. A client that has connected meanwhile would keep
+// its batches for this node, so after a second it is sent on to the other nodes, if any is reached.
+func (n *Node) awaitReady(cluster *clusterInfo) error {
 	began := make(chan any, 1)
 	await := func() {
 		n.stage.Ask(message.BrokerAt(n.config.ID), &message.AwaitServing{}, readyTimeout, func(a any) { began <- a })
@@ -534,6 +537,9 @@ func (n *Node) awaitReady() error {
 			if look%checksPerMetadataQuery != 0 {
 				continue
 			}
+			if cluster.founderCount == 0 && n.peers != nil && len(n.peers.Peers()) > 0 {
+				n.turnAway(true)
+			}
 			if _, down := ask(n.stage, message.ControllerAt(n.config.ID), &message.DescribeQuorum{}, time.Second).(*stage.Down); down {
 				return errMetadataUnreadable
 			}
@@ -545,8 +551,12 @@ func (n *Node) awaitReady() error {
 // may last for hours, so clients that know its address are sent on to the other nodes.
 func (n *Node) waitForFloor(reason string) {
 	n.floorReason.Store(&reason)
+	n.turnAway(reason != "")
+}
+
+func (n *Node) turnAway(isOn bool) {
 	for _, l := range n.listeners {
-		l.TurnAway(reason != "")
+		l.TurnAway(isOn)
 	}
 }
 
